@@ -68,6 +68,7 @@ nav:
           - guides/observe.md
           - guides/limits.md
           - guides/history.md
+          - guides/application-clients.md
           - guides/endpoints.md
           - guides/messaging.md
           - guides/load.md

@@ -41,6 +41,7 @@ HOST_SCRIPTS: Final = {
     "audit_start.sh": "Runs `systemctl show`, and audit_start.py in `python3 -I -S`. That reads the node's process in /proc, its unit files, its start scripts, the other enabled units, /etc/fstab and the saved firewall rules. In the node's network namespace, it resolves each entry of the fact `peer_addresses` and sends it a TCP SYN, but never completes the handshake. For a container, it copies `hosts` and `resolv.conf` into a mount namespace of its own. It then changes to the node's user, and checks the node's binaries, libraries, keys and `start_requirements`. It runs only `bash -n` on an edited start script, and `openssl pkcs12` with `-noout` or `-nokeys` on a key store.",
     "audit_certificates.sh": "Reads PEM files with `cat`. Runs `openssl s_client` for one TLS handshake with each TLS port of the node, without a login.",
     "proxies.sh": "Lists the processes of HAProxy, PgBouncer and keepalived in /proc, and reads their configuration files, with sudo if necessary and permitted. Runs `hostname -I`, and `getent ahosts` for the names of their servers. It also runs on the hosts in `raft_proxy_hosts` and on each client's `via` host.",
+    "client_sockets.sh": "Runs client_sockets.py in `python3 -I -S`, unless `raft_clients` is false. That reads the host's addresses and the kernel's counters of the connections to the node's client ports, as `ss -ti` does, and resolves the names of the nodes and coordinators.",
     "audit_command.sh": "Runs the commands of facts. It changes to the node's user with `setpriv` or `sudo -u`.",
     "audit_guard.sh": "Runs `ls`, `find`, `head` and `readlink` on each program that a fact or a client needs, to check who can change it.",
 }
@@ -122,6 +123,7 @@ def _built_in_queries(description: Description) -> Iterator[tuple[str, QueryTemp
         "members": description.member_list,
         "cluster ID": description.cluster_id,
         "coordinators": description.votes.store,
+        "sessions, if other clients are connected": description.clients.sessions,
     }
     for name, section in sections.items():
         if section:

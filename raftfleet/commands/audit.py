@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -49,12 +50,17 @@ _CONNECT_TIMEOUT: Final = 10
 
 
 def audit(
-    session: Session, only: Callable[[Rule], object] | None = None, missing: Sequence[str] = ()
+    session: Session,
+    only: Callable[[Rule], object] | None = None,
+    missing: Sequence[str] = (),
+    *,
+    observes: bool = False,
 ) -> Audit:
     """Audit the session's cluster without changing it. ``only`` selects some of the rules.
 
-    ``missing`` has the reasons why the inventory may not list all nodes. Raises `SourceError` for
-    an invalid rule or acceptance, before any fact is read.
+    ``missing`` has the reasons why the inventory may not list all nodes. ``observes`` adds the
+    features' observations, such as the connected clients. Raises `SourceError` for an invalid rule
+    or acceptance, before any fact is read.
     """
     rules, accepted = read_rules(session)
     cluster = session.control().cluster
@@ -72,7 +78,10 @@ def audit(
         unlisted=partial(unlisted_members, cluster, command=session.fleet.command_to_add_hosts),
     )
     rules = rules.only(only) if only else rules
-    result = evaluate(collect(target, rules), rules)
+    with session.features.watching(session.control()) if observes else nullcontext():
+        result = evaluate(collect(target, rules), rules)
+        if observes:
+            result = msgspec.structs.replace(result, observed=session.features.observations())
     for text in unmatched_items(result, rules):
         warn_once(text)
     return result
@@ -135,14 +144,16 @@ def audit_clusters(
     """Audit all clusters of an inventory in parallel, or the one that ``options`` selects.
 
     If ``missing`` is given, its keys name the clusters to audit, and `audit` explains its values.
-    ``finish`` adds to each audit while its session is open.
+    ``finish`` adds to each audit while its session is open. Such an audit is for a person, so it
+    also has the features' observations.
     """
     options = for_audit(options)
     names: Sequence[str | None] = [*missing] if missing else selected_clusters(options)
 
     def audit_one(name: str | None) -> Audit:
         with Session(replace(options, cluster=name)) as session:
-            result = audit(session, missing=(missing or {}).get(name or "", ()))
+            reasons = (missing or {}).get(name or "", ())
+            result = audit(session, missing=reasons, observes=finish is not None)
             return finish(session, result) if finish else result
 
     return [audit_one(names[0])] if len(names) == 1 else parallel_map(audit_one, names)
@@ -154,4 +165,4 @@ def audit_again(stored: Audit, options: RunOptions) -> Audit:
     result = evaluate(stored.facts, load_rules(system_named(stored.facts.system, folders), folders))
     before, now = ({(f.rule, f.nodes, f.refuses) for f in a.refusing} for a in (stored, result))
     drills = stored.refused_drills if before == now else None
-    return msgspec.structs.replace(result, refused_drills=drills)
+    return msgspec.structs.replace(result, refused_drills=drills, observed=stored.observed)

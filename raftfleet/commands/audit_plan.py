@@ -74,6 +74,7 @@ def audit_plan(options: RunOptions, hosts: Sequence[str] | None, *, verbose: boo
             "state.sh",
             HELPER,
             *HOST_SCRIPTS,
+            "client_sockets.py",
             *HOST_MODULES,
             *(() if hosts is None else DISCOVERY_SCRIPTS),
         ]

@@ -53,7 +53,10 @@ def make_plan(
     steps, playbooks = zip(*prepared, strict=True)
     view, codes, seen = None, [ExitCode.PASSED], None
     if rehearse:
-        view, codes = inspect_cluster(session, say)
+        with session.features.watching(session.control()):
+            view, codes = inspect_cluster(session, say)
+            for label, text in session.features.observations().items():
+                say(f"{label}: {text}")
     try:
         seen = session.preflight.check_failover(playbooks)
     except TaskError as error:

@@ -37,6 +37,7 @@ FEATURES: Final = (
     "recovery",
     "procedure",
     "restore",
+    "clients",
     "endpoints",
     "messaging",
     "topics",

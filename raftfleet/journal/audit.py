@@ -387,6 +387,7 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
         not_applicable: The rules whose subject the cluster does not have, such as zones.
         refused_drills: The built-in drills that the findings refuse, or None if they were not
             determined. Only `raftfleet audit` determines them, because that takes their dry runs.
+        observed: Labelled lines about the cluster that no rule judges, such as its clients.
     """
 
     facts: ClusterFacts
@@ -396,6 +397,7 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
     claims: tuple[Claim, ...] = ()
     not_applicable: tuple[str, ...] = ()
     refused_drills: tuple[str, ...] | None = None
+    observed: dict[str, str] = {}
 
     @property
     def refusing(self) -> list[AuditFinding]:

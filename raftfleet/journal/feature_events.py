@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from .events import Event
 
-__all__ = ["Alert", "ObjectsCreated", "PartitionsCreated"]
+__all__ = ["Alert", "Notice", "ObjectsCreated", "PartitionsCreated"]
 
 
 class Alert(Event, frozen=True, kw_only=True):
@@ -13,6 +13,15 @@ class Alert(Event, frozen=True, kw_only=True):
     @property
     def text(self) -> str:
         """The line to show."""
+        raise NotImplementedError
+
+
+class Notice(Event, frozen=True, kw_only=True):
+    """An event that the live output shows as an ordinary line."""
+
+    @property
+    def text(self) -> str:
+        """The line to show, or "" for none."""
         raise NotImplementedError
 
 

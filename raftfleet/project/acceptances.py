@@ -40,10 +40,9 @@ class AcceptanceList(Record, frozen=True):
         error if ``given`` carries no position of its own.
         """
         mark, required = mark_of(given) or mark, (self.subject, "reason", "expires")
-        hint = (
-            f"each entry needs `{self.subject}`, `reason` and `expires` (such as 2027-03-31), "
-            f"and can have {' and '.join(f'`{key}`' for key in self.optional)}"
-        )
+        hint = f"each entry needs `{self.subject}`, `reason` and `expires` (such as 2027-03-31)"
+        if self.optional:
+            hint += f", and can have {' and '.join(f'`{key}`' for key in self.optional)}"
         if not isinstance(given, list | tuple) or not all(isinstance(e, dict) for e in given):
             raise SourceError(f"`{self.variable}` must be a list of mappings", mark, hint=hint)
         for entry in given:

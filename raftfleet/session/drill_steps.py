@@ -57,7 +57,7 @@ class PlaybookSteps(LiveSteps):
     def prepared(self) -> Iterator[str]:
         """Identify the nodes' binaries, and then lock and observe the cluster."""
         self._control.cluster.builds.identify(warn=not self._upgrades)
-        with super().prepared() as reason:
+        with self._features.watching(self._control), super().prepared() as reason:
             if not reason:
                 self._on_locked()
             yield reason

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -14,7 +15,8 @@ from raftfleet.util.record import Record
 from raftfleet.workload.participants import Participants
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from contextlib import AbstractContextManager
 
     from raftfleet.cluster import Control
     from raftfleet.domain.violations import FindViolations
@@ -101,6 +103,18 @@ class FeatureRun:
         del warn
         return ()
 
+    def watching(self, control: Control) -> AbstractContextManager[None]:
+        """Return a context that lasts for a whole drill, a `--plan --live` or an audit.
+
+        It begins before the first check of the cluster, and must not change any host.
+        """
+        del control
+        return nullcontext()
+
+    def observations(self) -> Mapping[str, str]:
+        """Return what `watching` has seen so far, as labelled lines for a plan or an audit."""
+        return {}
+
     def admit(self, control: Control, playbook: Playbook, predict: Callable[[], DryRun]) -> None:
         """Raise `TaskError` to refuse a drill before its first write or fault, also for `--plan`.
 
@@ -145,6 +159,18 @@ class FeatureRuns(list[FeatureRun]):
     def describe(self, say: Callable[[str], None], *, rehearse: bool) -> list[ExitCode]:
         """Print the features' settings for `--plan`, and return an exit code for each obstacle."""
         return [code for feature in self for code in feature.describe(say, rehearse=rehearse)]
+
+    @contextmanager
+    def watching(self, control: Control) -> Iterator[None]:
+        """Let the features observe the cluster during the `with` block."""
+        with ExitStack() as stack:
+            for feature in self:
+                stack.enter_context(feature.watching(control))
+            yield
+
+    def observations(self) -> dict[str, str]:
+        """Return what the features have seen inside `watching`, as labelled lines."""
+        return {label: text for each in self for label, text in each.observations().items()}
 
     def admit(self, control: Control, playbook: Playbook, predict: Callable[[], DryRun]) -> None:
         """Raise `TaskError` if a feature refuses the drill."""

@@ -148,7 +148,7 @@ def rendered() -> dict[str, str]:
             ("cluster", "drill", "group"),
             details.ANNOTATIONS | {"Simulated": cluster.ANNOTATIONS["Simulated"]},
             collapsed={
-                "Clients (with raft_standard_client or raft_endpoints)": details.endpoints(),
+                "Clients (your own, raft_standard_client and raft_endpoints)": details.endpoints(),
                 "Messages (on message brokers)": details.messages(),
                 "Alerts (with raft_alerts)": details.detection(),
                 "Unassisted recovery (in drills such as crash-restart)": details.redundancy(),

@@ -102,8 +102,14 @@ def redundancy() -> Iterator[Builder[Panel]]:
 
 
 def endpoints() -> Iterator[Builder[Panel]]:
-    """Yield the panel for the standard client and the user's endpoints."""
+    """Yield the panels for the application's own clients, the standard client and the endpoints."""
     by = "drill"
+    yield lines(
+        "Outage of the application's own clients",
+        "The longest time in which one of your own clients was not served (lower bound). It is absent if no other client was interrupted, or if one stayed rejected, which fails the drill.",
+        {"{{drill}}": peak("raftfleet_application_outage_min_seconds", by, DRILL)},
+        size=(24, 8),
+    )
     yield lines(
         "Outage through client endpoints",
         "The longest time without an acknowledged write through each endpoint (lower bound), on pooled and on new connections. The endpoint `client` is the product's standard client.",

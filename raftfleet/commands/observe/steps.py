@@ -89,7 +89,7 @@ class ObservingSteps(LiveSteps):
         cluster.settings.compare()
         cluster.builds.identify(warn=False)  # the procedure can be an upgrade
         cluster.describe()
-        with cluster.observing(), ExitStack() as cleanup:
+        with self._session.features.watching(control), cluster.observing(), ExitStack() as cleanup:
             setup, unsteady = set_up(control, keep=self.drill.keep_data), ""
             # The nodes report their roles in the test stream, so a missing stream is created first.
             if is_missing := is_setup_missing(cluster):

@@ -43,7 +43,7 @@ OPTIONAL = _names("""
     messaging_stall_min_seconds messaging_anomalies failover_predicted_min_seconds
     raft_last_log_index raft_last_applied_index raft_members observer_coverage_ratio
     latency_budget_seconds latency_recovery_seconds throughput_writes_per_second latency_seconds
-    failover_phase_last_seconds
+    failover_phase_last_seconds application_outage_min_seconds
 """)
 """The metrics that no alert needs, most important first."""
 

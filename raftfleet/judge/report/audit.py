@@ -186,6 +186,8 @@ def _show_details(terminal: Terminal, audit: Audit, *, verbose: bool) -> None:
     terminal.line(f"cluster {facts.cluster}: {facts.product}, {nodes}", "bold")
     for denial in facts.denials:
         _show_row(terminal, "no login", denial, 0, "bold red")
+    for label, text in audit.observed.items():
+        _show_row(terminal, label, text, 0)
     for finding in audit.findings:
         show_finding(terminal, finding)
     show_restart_advice(terminal, audit.findings)
@@ -202,6 +204,7 @@ def _show_details(terminal: Terminal, audit: Audit, *, verbose: bool) -> None:
 def markdown_lines(audit: Audit) -> Iterator[str]:
     """Yield a Markdown list of the findings of one cluster, and of what could not be checked."""
     yield from (f"- **no login** {escaped(denial)}" for denial in audit.facts.denials)
+    yield from (f"- **{label}** {escaped(text)}" for label, text in audit.observed.items())
     for finding in audit.findings:
         yield f"- **{_label(finding)}** {escaped(_title(finding))}"
         yield from (f"  - {label}: {escaped(text)}" for label, text in finding_rows(finding))

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, Self
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.journal import events as ev
 from raftfleet.journal.cleanup_events import SetupReplaced
-from raftfleet.journal.feature_events import Alert
+from raftfleet.journal.feature_events import Alert, Notice
 from raftfleet.journal.product_terms import is_whole_cluster
 from raftfleet.journal.progress import NodeErrorSeen, NodeGivenUp, RecoveryProgressed
 from raftfleet.journal.timing_events import DistanceMeasured
@@ -311,6 +311,8 @@ class ClusterLines:
             show(self, event)
         elif isinstance(event, Alert):
             self._line(f"  {one_line(event.text)}", "red")
+        elif isinstance(event, Notice) and event.text:
+            self._line(f"  {one_line(event.text)}", "")
 
     def _described(self, event: ev.ClusterDescribed) -> None:
         self._cluster = event

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.feature_events import Alert
+from raftfleet.journal.feature_events import Alert, Notice
 from raftfleet.journal.progress import RecoveryProgressed
 from raftfleet.util.redaction import one_line
 
@@ -35,7 +35,7 @@ class ProcedureConsole:
         """Print a journal event, if it is of a type that the terminal output shows."""
         if warning := warning_of(event):
             self._terminal.line(f"[WARNING]: {one_line(warning)}", "bright_magenta")
-        elif isinstance(event, Alert):
+        elif isinstance(event, Alert) or (isinstance(event, Notice) and not self._quiet):
             self._cluster(event)
         elif not self._quiet:
             self._progress(event)

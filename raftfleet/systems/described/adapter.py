@@ -37,6 +37,7 @@ from .messaging import listeners_of
 from .operations import DescribedMaintenance, DescribedSwitchover
 from .recommendations import evaluate_rules
 from .sections.writes import ClientSection, WritesSection
+from .sessions import counted_rejections, logged_rejections, read_sessions, rejection_kinds
 from .settings import hosts_in, ports_of, settings_of
 from .setup import DescribedSetup
 from .status import StatusView
@@ -44,12 +45,12 @@ from .timing import DescribedTimings, seconds_of
 from .writes import DescribedWrites
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
     from datetime import tzinfo
 
     from raftfleet.journal.tuning import Setting
     from raftfleet.journal.values import GroupStatus, Port
-    from raftfleet.systems.protocol import Access, Node, WriteOutcome
+    from raftfleet.systems.protocol import Access, ClientSession, Node, Rejections, WriteOutcome
 
     from .description import Description
     from .sections.status import StatusSection
@@ -87,6 +88,8 @@ class Described(System):
         self.processes = description.processes
         self.recovery_helpers = description.progress.helpers
         self.stores_log_ahead = description.progress.stores_log_ahead
+        self.rejection_kinds = rejection_kinds(description.clients)
+        self.logs_rejections = any(description.clients.logged.as_dict().values())
         self.uses_watchdog = bool(description.watchdog)
         part = description.status
         self.says_when_stuck = bool(part.no_failover or part.cannot_lead)
@@ -156,6 +159,28 @@ class Described(System):
     def ports(self, node: Node) -> Sequence[Port]:
         """Return the node's ports, including those of sidecars such as a Redis Sentinel."""
         return ports_of(self.description, node)
+
+    def client_ports(self, node: Node) -> Sequence[int]:
+        """Return the ports that `clients.ports` names, or else the default ones."""
+        names = self.description.clients.ports
+        return [p.number for p in self.ports(node) if p.name in names] or super().client_ports(node)
+
+    def sessions(self, at: Access, *, timeout: float) -> Sequence[ClientSession] | None:
+        """Return the result of `clients.sessions`, or None if the description has no such key."""
+        return read_sessions(self.description.clients, self._client(at), timeout)
+
+    def counted_rejections(self, at: Access, *, timeout: float) -> Sequence[Rejections]:
+        """Return the values of `clients.counters`."""
+        return counted_rejections(self.description.clients, self._client(at), timeout)
+
+    def logged_rejections(self, lines: Iterable[str]) -> Iterable[Rejections]:
+        """Return an entry for each line that matches a pattern of `clients.logged`."""
+        return logged_rejections(self.description.clients, lines)
+
+    def leadership_advice(self, node: Node) -> str:
+        """Return `clients.move_back` for a node, or "" if the description has no such key."""
+        scope = Scope((settings_of(self.description, node),))
+        return str(scope.template(self.description.clients.move_back) or "")
 
     def check(self, nodes: Sequence[Node]) -> None:
         """Validate every node's inventory variables against the YAML system description.

@@ -31,9 +31,9 @@ def read_sessions(
     """Return a node's connections, or None if the section has no `sessions`."""
     if part.sessions is None:
         return None
-    result = _send(client, part.sessions.ask, timeout)
+    text, result = _send(client, part.sessions.ask, timeout)
     if part.sessions.line:
-        matches = re.finditer(part.sessions.line, result.text("answer"), re.MULTILINE)
+        matches = re.finditer(part.sessions.line, text, re.MULTILINE)
         entries = [match.groupdict() for match in matches]
     else:
         entries = result.value(part.sessions.value)
@@ -58,7 +58,7 @@ def counted_rejections(
     """Return a node's counters of rejected requests."""
     if part.counters is None:
         return []
-    result, counters = _send(client, part.counters.ask, timeout), []
+    result, counters = _send(client, part.counters.ask, timeout)[1], []
     for kind in _KINDS:
         for text, expression in getattr(part.counters, kind).items():
             if (count := result.number(expression)) is None:
@@ -67,12 +67,12 @@ def counted_rejections(
     return counters
 
 
-def _send(client: NodeClient, ask: QueryTemplate, timeout: float) -> Expressions:
-    """Send a query. A denial raises `AuthenticationError`, so that the caller does not repeat it."""
+def _send(client: NodeClient, ask: QueryTemplate, timeout: float) -> tuple[str, Expressions]:
+    """Return a query's response as text and for expressions. A denial raises `AuthenticationError`."""
     response = client.at.ask(client.query(ask), timeout=timeout)
     if denial := client.denial(ask, response):
         raise denial
-    return client.evaluator(ask, response)
+    return response.text, client.evaluator(ask, response)
 
 
 def logged_rejections(part: ClientsSection, lines: Iterable[str]) -> Iterator[Rejections]:

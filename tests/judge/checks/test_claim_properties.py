@@ -13,6 +13,7 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.features.alerts.events import AlertPolled
+from raftfleet.features.clients.events import ClientsFollowed
 from raftfleet.features.messaging import events as messaging
 from raftfleet.features.watches.events import WatchReceived
 from raftfleet.journal import events as ev
@@ -23,6 +24,8 @@ from raftfleet.judge.report import junit_xml
 from raftfleet.judge.verdict import CHECKS, Verdict, judge
 from raftfleet.testing.journal import Story, with_changes
 from tests.features.alerts.test_checks import journal as alerted
+from tests.features.clients.test_checks import FOLLOWS
+from tests.features.clients.test_checks import drill as with_clients
 from tests.features.messaging.story import ACKS_1, MessagingStory, drill
 from tests.features.procedure.observed_story import ObservedStory
 from tests.features.procedure.test_restore import restored
@@ -83,6 +86,7 @@ BUILDERS: dict[str, Callable[[], Journal]] = {
     "topics": with_topics,
     "messaging": lambda: MessagingStory().works().end(),
     "alerts": lambda: alerted(".(.pF)F."),
+    "clients": lambda: with_clients(FOLLOWS),
     "upgrade": lambda: upgrade(told(), "n2", "1.1").end().journal(),
     "recovery": lambda: crashed().end().journal(),
     "restore": lambda: restored(range(50)).journal,
@@ -122,6 +126,7 @@ EVIDENCE: list[tuple[str, Any, str]] = [
     ("messaging", messaging.MessageSent, OF_MESSAGES),
     ("messaging", messaging.MessagingAwaited, "message-flow"),
     ("alerts", AlertPolled, "alerts"),
+    ("clients", ClientsFollowed, "clients-recover"),
     ("upgrade", ev.NodeVersion, "upgraded"),
     ("upgrade", ev.UpgradeEnded, "upgraded"),
     ("recovery", ev.ReturnAwaited, "returns-unassisted"),

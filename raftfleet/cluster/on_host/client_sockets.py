@@ -1,0 +1,239 @@
+"""Reports which addresses exchange data with some TCP ports of this host. It is read-only.
+
+It reads the kernel's socket statistics through netlink (sock_diag), as `ss -ti` does, which needs
+no privileges. The kernel also reports each connection as it closes, so that a client with a
+connection per request is seen too. The program never sees the transferred data.
+
+The argument is JSON with `ports`, the `ignored` addresses, and the `names` to resolve. Output:
+
+    host {"addresses": [IP], "login_from": IP, "resolved": {NAME: [IP]}}
+    sample {"since": TIME, "now": TIME, "listens": BOOL, "peers": {IP: [OPEN, REQUESTS, RESPONDED]}}
+    problem REASON
+
+OPEN counts the connections, and REQUESTS the data segments since the previous sample. RESPONDED is
+the time of the latest new response, or null. Times are seconds since boot. Most samples without
+peers are not printed. The program ends when its output is closed.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import json
+import os
+import socket
+import struct
+import sys
+import time
+from typing import Any
+
+BOOT_CLOCK = 7
+PERIOD, SIGN_OF_LIFE = 0.25, 1.0
+CPU_SHARE = 0.02
+"""With many connections, samples become rarer so that they take at most this share of a core."""
+MOST_CLOSED = 4000
+"""The closed connections that one sample reads. The kernel drops the reports that do not fit."""
+
+NETLINK_ROUTE, NETLINK_SOCK_DIAG = 0, 4
+RTM_GETADDR, SOCK_DIAG_BY_FAMILY = 22, 20
+DUMP_REQUEST, NLMSG_ERROR, NLMSG_DONE = 0x301, 2, 3
+TCP_DESTROY_GROUPS = 0b101  # IPv4 and IPv6
+INET_DIAG_INFO = 2
+ESTABLISHED, LISTEN = 1, 10
+STATES = sum(1 << state for state in (ESTABLISHED, 4, 5, 8, 9, LISTEN, 11))  # also while closing
+V4_IN_V6 = bytes(10) + b"\xff\xff"
+
+HEADER, ATTRIBUTE = struct.Struct("=IH"), struct.Struct("=HH")
+SOCKET = struct.Struct("!16xBB2xH2x16s16s4x8s")
+"""Of `inet_diag_msg`: the family, state, local port, local and remote address, and cookie."""
+SOCKET_SIZE = 88
+TCP_INFO = struct.Struct("=44xI72xQ24xII")
+"""Of `tcp_info`: last_data_sent, bytes_acked, data_segs_in and data_segs_out (since Linux 4.6)."""
+
+
+def now() -> float:
+    """Return seconds on the boot clock."""
+    return time.clock_gettime(BOOT_CLOCK)
+
+
+def dump(protocol: int, kind: int, request: bytes) -> Any:
+    """Send a netlink request, and yield the buffer, start and end of each message in response."""
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, protocol) as link:
+        link.send(struct.pack("=IHHII", 16 + len(request), kind, DUMP_REQUEST, 0, 0) + request)
+        while True:
+            data, start = link.recv(65536), 0
+            while start < len(data):
+                size, kind = HEADER.unpack_from(data, start)
+                if kind in (NLMSG_ERROR, NLMSG_DONE):
+                    (code,) = struct.unpack_from("=i", data, start + 16)
+                    if code < 0:
+                        raise OSError(-code, os.strerror(-code))
+                    return
+                yield data, start, start + size
+                start += (size + 3) & ~3
+
+
+def attribute(data: bytes, start: int, end: int, wanted: int) -> Any:
+    """Return the offset and size of a netlink attribute's value. The size is 0 if it is absent."""
+    while start < end:
+        size, kind = ATTRIBUTE.unpack_from(data, start)
+        if kind == wanted:
+            return start + 4, size - 4
+        start += (size + 3) & ~3
+    return 0, 0
+
+
+def address_text(family: int, raw: bytes) -> str:
+    """Format an address. An IPv4 client of an IPv6 socket gets its IPv4 address."""
+    if family == socket.AF_INET:
+        return socket.inet_ntoa(raw[:4])
+    if raw.startswith(V4_IN_V6):
+        return socket.inet_ntoa(raw[12:])
+    return socket.inet_ntop(socket.AF_INET6, raw)
+
+
+def own_addresses() -> list[str]:
+    """Return the IP addresses of all interfaces."""
+    addresses = []
+    for data, start, end in dump(NETLINK_ROUTE, RTM_GETADDR, bytes(8)):
+        # On a point-to-point link, IFA_ADDRESS (1) is the peer's and IFA_LOCAL (2) is this host's.
+        at, size = max(attribute(data, start + 24, end, kind) for kind in (1, 2))
+        if size in (4, 16):
+            addresses.append(address_text(data[start + 16], data[at : at + size]))
+    return addresses
+
+
+def resolve(name: str) -> list[str]:
+    """Return the addresses of a host name, or none if it does not resolve."""
+    with contextlib.suppress(OSError, UnicodeError):
+        return sorted({str(entry[4][0]) for entry in socket.getaddrinfo(name, None)})
+    return []
+
+
+def port_filter(ports: Any) -> bytes:
+    """Return the request attribute with which the kernel selects the sockets of these local ports."""
+    jump, at_least, at_most = 1, 2, 3
+    code = struct.pack("=BBH", jump, 4, 8)  # a jump past the end rejects a socket
+    for port in ports:
+        test = struct.pack("=BBHxxH", at_least, 8, 20, port)
+        test += struct.pack("=BBHxxH", at_most, 8, 12, port)
+        code = test + struct.pack("=BBH", jump, 4, 4 + len(code)) + code
+    return ATTRIBUTE.pack(4 + len(code), 1) + code
+
+
+class Sampler:
+    """Turns the counters of each connection into the activity of each remote address."""
+
+    def __init__(self, ports: Any, ignored: Any) -> None:
+        self.ports, self.ignored = set(ports), set(ignored)
+        self.filter = port_filter(self.ports)
+        self.counters: Any = {}
+        self.earlier: Any = {}
+        self.addresses: Any = {}
+        self.since = 0.0
+        self.closed = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_SOCK_DIAG)
+        self.closed.setblocking(False)  # noqa: FBT003
+        self.closed.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 21)
+        with contextlib.suppress(OSError):  # open connections are still seen
+            self.closed.bind((0, TCP_DESTROY_GROUPS))
+
+    def messages(self) -> Any:
+        """Yield the kernel's message about each open connection, and then about each closed one."""
+        for family in (socket.AF_INET, socket.AF_INET6):
+            request = struct.pack("=BBBxI48x", family, socket.IPPROTO_TCP, INET_DIAG_INFO, STATES)
+            try:
+                yield from dump(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, request + self.filter)
+            except OSError:
+                if family == socket.AF_INET:
+                    raise
+        for _ in range(MOST_CLOSED):
+            try:
+                data = self.closed.recv(4096)
+            except OSError as error:
+                if error.errno != errno.ENOBUFS:
+                    return
+            else:
+                yield data, 0, len(data)
+
+    def peer(self, family: int, local: bytes, remote: bytes) -> str:
+        """Return a connection's remote address, or "" if it is ignored or belongs to this host."""
+        if remote == local:
+            return ""
+        if remote not in self.addresses:
+            text = address_text(family, remote)
+            is_ignored = text in self.ignored or text.startswith("127.")
+            self.addresses[remote] = "" if is_ignored else text
+        return str(self.addresses[remote])
+
+    def sample(self) -> Any:
+        """Return the activity since the previous sample."""
+        # The report of a closed connection can arrive one sample after it has left the table.
+        oldest, previous = self.earlier, self.counters
+        current: Any = {}
+        peers: Any = {}
+        listens, began = False, now()
+        for data, start, end in self.messages():
+            family, state, port, local, remote, cookie = SOCKET.unpack_from(data, start)
+            if state == LISTEN:
+                listens = True
+                continue
+            address = port in self.ports and self.peer(family, local, remote)
+            if not address:
+                continue
+            at, size = attribute(data, start + SOCKET_SIZE, end, INET_DIAG_INFO)
+            if size < TCP_INFO.size:
+                if size:
+                    raise OSError(errno.ENOTSUP, "Linux 4.6 or newer is needed")
+                continue
+            age, acked, received, sent = TCP_INFO.unpack_from(data, at)
+            before = current.get(cookie) or previous.get(cookie) or oldest.get(cookie) or (0, 0)
+            current[cookie] = (acked, received)
+            if not received:
+                continue  # a port scan, or a health check that only connects
+            peer = peers.setdefault(address, [0, 0, None])
+            peer[0] += state == ESTABLISHED
+            peer[1] += received - before[1] if self.since else 0
+            # A retransmission also resets the age, so the client has to have acknowledged new data.
+            if sent and acked > before[0] and (peer[2] is None or age < peer[2]):
+                peer[2] = age
+        self.earlier, self.counters = previous, current
+        since, self.since = round(self.since or began, 3), began
+        middle = (began + now()) / 2
+        for peer in peers.values():
+            peer[2] = None if peer[2] is None else round(middle - peer[2] / 1000, 3)
+        return {"since": since, "now": round(now(), 3), "listens": listens, "peers": peers}
+
+
+def report(kind: str, text: str) -> None:
+    """Print one line for the controller."""
+    sys.stdout.write(f"{kind} {text}\n")
+    sys.stdout.flush()
+
+
+def main() -> None:
+    """Report samples until the controller disconnects."""
+    request = json.loads(sys.argv[1])
+    sampler = Sampler(request["ports"], request["ignored"])
+    host = {
+        "addresses": own_addresses(),
+        "login_from": os.environ.get("SSH_CLIENT", "").partition(" ")[0],
+        "resolved": {name: resolve(name) for name in request["names"]},
+    }
+    report("host", json.dumps(host))
+    reported = -SIGN_OF_LIFE
+    while True:
+        began = time.process_time()
+        sample = sampler.sample()
+        if sample["peers"] or sample["now"] - reported >= SIGN_OF_LIFE:
+            reported = sample["now"]
+            report("sample", json.dumps(sample, separators=(",", ":")))
+        time.sleep(max(PERIOD, (time.process_time() - began) / CPU_SHARE))
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except BrokenPipeError:
+        os._exit(0)
+    except OSError as failure:
+        report("problem", f"its host's socket table cannot be read: {failure.strerror}")

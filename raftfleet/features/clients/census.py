@@ -1,0 +1,212 @@
+"""Determines which of the connected addresses are the application's clients."""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.cluster.inspection.node_network import is_ip_address
+from raftfleet.errors import RaftfleetError
+from raftfleet.systems.protocol import AccessError
+from raftfleet.util.threads import parallel_dict
+from raftfleet.util.waiting import sleep, wait_until
+
+from .domain import READ_ONLY
+from .events import Client, ClientsFound
+from .settings import controller_addresses, inventory_addresses, own_client_hosts
+from .sockets import SocketWatcher
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from raftfleet.cluster import Cluster
+    from raftfleet.session.feature_run import RunContext
+    from raftfleet.systems.protocol import ClientSession
+
+    from .settings import Settings
+    from .sockets import Activity
+
+__all__ = ["BASELINE", "Census"]
+
+_log = logging.getLogger(__name__)
+BASELINE: Final = 3.0
+"""The seconds for which clients are observed at least, if there are any."""
+_FIRST_SAMPLE: Final = 5.0
+_POLL: Final = 0.02
+_QUERY: Final = 3.0
+_MOST_SESSIONS: Final = 2000
+"""A node with more connections is not asked to list them, because that can stall it."""
+_MOST_NAMES: Final = 20
+"""The inventory's host names that the nodes resolve. A larger inventory would delay the first sample."""
+_REPEATED: Final = 0.5
+
+
+class Census:
+    """Observes the connections to a cluster, from before raftfleet's own clients start.
+
+    The hosts of the nodes and of related clusters are never clients. The controller can be one only
+    if raftfleet queries the product from the nodes' hosts.
+    """
+
+    def __init__(self, run: RunContext, cluster: Cluster, settings: Settings) -> None:
+        self._run, self._cluster, self._settings = run, cluster, settings
+        self._inventory = inventory_addresses(run.fleet)
+        self._own_hosts = self._addresses_of(own_client_hosts(run.fleet))
+        self._nodes = {node.identity.address for node in cluster.nodes}
+        self._related = self._related_hosts()
+        self._unlisted: set[str] = set()
+        system = cluster.system
+        self._controller_is_ours = not system.asked_by_host or bool(system.messaging)
+        ignored = {*filter(is_ip_address, self._nodes)}
+        self._controller = controller_addresses(ignored)
+        names = self._nodes | self._related | self._own_hosts
+        names = {name for name in names if name and not is_ip_address(name)}
+        self.watcher = SocketWatcher(
+            {name: cluster.process(name).shell for name in cluster.names},
+            {node.name: system.client_ports(node) for node in cluster.nodes},
+            run.clock,
+            ignored=ignored | (self._controller if self._controller_is_ours else set()),
+            names=sorted(names)[:_MOST_NAMES],
+        )
+
+    def _addresses_of(self, hosts: Iterable[str]) -> set[str]:
+        return {self._inventory.get(host, host) for host in hosts}
+
+    def _related_hosts(self) -> set[str]:
+        """Return the addresses of the coordinators, and of the clusters that this one coordinates."""
+        topology, name = self._run.related.topology(), self._run.related.selected_name
+        related = {*topology.depends_on.get(name, ()), *topology.dependents_of([name])}
+        hosts = [place.node for place in topology.placements if place.cluster in related]
+        return {
+            *self._addresses_of(hosts),
+            *self._cluster.system.votes(self._cluster.nodes[0]).hosts,
+        }
+
+    def _resolved(self, names: Iterable[str]) -> set[str]:
+        hosts = [sockets.host for sockets in self.watcher.nodes.values()]
+        return {ip for name in names for h in hosts for ip in h.resolved.get(name, (name,))}
+
+    @property
+    def leader(self) -> str:
+        """The leader, if the other nodes reject writes, or else ""."""
+        if READ_ONLY not in self._cluster.system.rejection_kinds:
+            return ""
+        return next(iter(self._run.recorder.cluster_state.leaders().values()), "")
+
+    def sessions(self, node: str) -> Sequence[ClientSession]:
+        """Return a node's sessions, or none if it does not list them or has too many."""
+        peers = self.watcher.nodes[node].peers.copy().values()
+        if node in self._unlisted or sum(peer.connections for peer in peers) > _MOST_SESSIONS:
+            return ()
+        try:
+            return self._cluster.system.sessions(self._cluster.access(node), timeout=_QUERY) or ()
+        except (AccessError, RaftfleetError) as error:
+            _log.debug("%s: cannot list its sessions: %s", node, error)
+            self._unlisted.add(node)  # a denied query would count as a rejection
+            return ()
+
+    def take(self, *, at_least: float = 0.0) -> ClientsFound:
+        """Return the clients so far. If there are any, observe them for `BASELINE` seconds first.
+
+        ``at_least`` is the time to observe even if no client has appeared.
+        """
+        nodes, clock, stop = self.watcher.nodes, self._run.clock, self._run.signals.stop
+        wait_until(
+            lambda: all(n.settled for n in nodes.values()), _FIRST_SAMPLE, _POLL, clock, stop
+        )
+        began = max((n.began for n in nodes.values() if not n.problem), default=-BASELINE)
+        sleep(began + at_least - clock.monotonic(), clock, stop)
+        related = self._resolved(self._related)
+        if self._others().keys() - related:
+            sleep(began + BASELINE - clock.monotonic(), clock, stop)
+        others = self._others()
+        # A related host can also run an application, which only the product's sessions reveal.
+        used = {node for address in others for node in others[address]}
+        sessions = parallel_dict(self.sessions, used) if used else {}
+        shared = self._resolved(self._own_hosts) | self._controllers()
+        clients = []
+        for address, activities in others.items():
+            its = {n: [s for s in listed if s.address == address] for n, listed in sessions.items()}
+            kinds = {session.internal for listed in its.values() for session in listed}
+            if False in kinds or not (kinds or address in related):
+                is_shared = address in shared or True in kinds
+                clients.append(self._client(address, activities, its, began, is_shared=is_shared))
+        return ClientsFound(
+            clients=tuple(sorted(clients, key=lambda c: (-c.requests, -c.connections, c.address))),
+            leader=self.leader if clients else "",
+            unknown=self._unknown(),
+            detects_rejections=bool(self._cluster.system.rejection_kinds),
+            limited=self._settings.limited,
+        )
+
+    def _controllers(self) -> set[str]:
+        return self._controller | {n.host.login_from for n in self.watcher.nodes.values()}
+
+    def _others(self) -> dict[str, dict[str, Activity]]:
+        """Return the traffic of the addresses that belong neither to the nodes nor to raftfleet."""
+        nodes = self.watcher.nodes.values()
+        own = self._resolved(self._nodes).union(*(sockets.host.addresses for sockets in nodes))
+        controllers, others = self._controllers(), {}
+        began = min(sockets.began for sockets in nodes)
+        for address, activities in self.watcher.activities().items():
+            if address in controllers:
+                # An audit can connect from the controller too, but only once.
+                times = [t for a in activities.values() for s in a.spans for t in s if t >= began]
+                if self._controller_is_ours or not times or max(times) - min(times) < _REPEATED:
+                    continue
+            if address not in own:
+                others[address] = activities
+        return others
+
+    def _unknown(self) -> dict[str, str]:
+        live, unknown = self._run.recorder.cluster_state.live(), {}
+        for node, sockets in self.watcher.nodes.items():
+            if sockets.problem:
+                unknown[node] = sockets.problem
+            elif node in live and not sockets.listens:
+                unknown[node] = "its client port is not open in its host's network"
+        return unknown
+
+    def _client(
+        self,
+        address: str,
+        activities: Mapping[str, Activity],
+        sessions: Mapping[str, Sequence[ClientSession]],
+        began: float,
+        *,
+        is_shared: bool,
+    ) -> Client:
+        recent = {
+            node: [span for span in activity.spans if span.last >= began - BASELINE]
+            for node, activity in activities.items()
+        }
+        names = (
+            name for name, host in self._inventory.items() if address in self._resolved([host])
+        )
+        name = next(names, "the controller" * (address in self._controllers()))
+        logins = {
+            node: tuple(sorted({s.login for s in listed if s.login and not s.internal}))
+            for node, listed in sessions.items()
+        }
+        return Client(
+            address,
+            nodes=tuple(activities),
+            served_by=tuple(node for node, spans in recent.items() if spans),
+            name=name,
+            connections=sum(activity.connections for activity in activities.values()),
+            requests=sum(activity.requests for activity in activities.values()),
+            logins={node: names for node, names in logins.items() if names},
+            pause=self._pause([(s.first, s.last) for spans in recent.values() for s in spans]),
+            shared=is_shared,
+            accepted=self._settings.reason_to_accept(address, name),
+        )
+
+    def _pause(self, spans: list[tuple[float, float]]) -> float | None:
+        """Return the longest time without a response, or None if responses did not recur."""
+        spans.sort()
+        if not spans or max(last for _, last in spans) - spans[0][0] < _REPEATED:
+            return None
+        now, longest, reached = self._run.clock.monotonic(), _REPEATED / 2, spans[0][1]
+        for first, last in [*spans[1:], (now - _REPEATED, now)]:
+            longest, reached = max(longest, first - reached), max(reached, last)
+        return round(longest, 2)

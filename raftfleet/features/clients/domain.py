@@ -1,0 +1,93 @@
+"""Attributes a node's rejections to clients. A running drill and its verdict use the same rules.
+
+Most counters and log lines do not name the client. A client is blamed only if it worked before the
+fault, and if nothing indicates that it is served by another node.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from .events import Client, ClientsFound, Rejection, RejectionsChecked
+
+__all__ = ["ACCESS", "READ_ONLY", "blamed_clients", "longest_usual_pause"]
+
+READ_ONLY: Final = "read_only"
+ACCESS: Final = "access"
+_SEGMENTS_PER_LOGIN: Final = 10
+"""The data segments that a client sends at most for one denied login, including a TLS handshake."""
+
+
+def longest_usual_pause(client: Client) -> float:
+    """Return the seconds without a response that do not yet indicate an outage of a client."""
+    return 1.5 * (client.pause or 0.0) + 0.5
+
+
+def blamed_clients(
+    rejection: Rejection, found: ClientsFound, checked: RejectionsChecked
+) -> list[Client]:
+    """Return the clients that worked before the fault, and of which one or more is now rejected."""
+    if rejection.address:
+        named = (client for client in found.clients if client.address == rejection.address)
+        return [client for client in named if _is_locked_out(client, rejection, checked)]
+    if _is_everywhere(rejection, checked):
+        return []
+    present = [c for c in found.clients if checked.requests.get(c.address, {}).get(rejection.node)]
+    suspects = checked.suspects.get(rejection.node, ())
+    if rejection.kind == READ_ONLY:
+        candidates = [client for client in present if not suspects or client.address in suspects]
+        return [c for c in candidates if _stays_on_follower(c, rejection.node, found, checked)]
+    return [
+        client
+        for client in present
+        if rejection.is_new
+        and rejection.node not in client.nodes
+        and _is_mostly_rejected(client, rejection, checked)
+    ]
+
+
+def _is_everywhere(rejection: Rejection, checked: RejectionsChecked) -> bool:
+    """Return whether other nodes reject about as often, as they do for a check of every node."""
+    return any(
+        other.node != rejection.node
+        and other.kind == rejection.kind
+        and 2 * other.count > rejection.count
+        for other in checked.rejections
+    )
+
+
+def _stays_on_follower(
+    client: Client, node: str, found: ClientsFound, checked: RejectionsChecked
+) -> bool:
+    """Return whether a client of the former leader now sends its requests to the follower ``node``.
+
+    A client that tries one node after another is rejected too, but then reaches the leader.
+    """
+    if checked.leader in {"", node} or found.leader not in client.nodes:
+        return False
+    if node != found.leader and node in client.nodes:
+        return False  # that follower can have rejected it before the fault
+    requests = checked.requests[client.address]
+    return 2 * requests.get(checked.leader, 0) < requests[node]
+
+
+def _is_mostly_rejected(client: Client, rejection: Rejection, checked: RejectionsChecked) -> bool:
+    total = sum(checked.requests[client.address].values())
+    here = checked.requests[client.address][rejection.node]
+    return 2 * here > total and rejection.count * _SEGMENTS_PER_LOGIN >= here
+
+
+def _is_locked_out(client: Client, rejection: Rejection, checked: RejectionsChecked) -> bool:
+    """Return whether a node that a client needs rejects the login that other nodes had accepted."""
+    if checked.leader and (rejection.node == checked.leader) != (rejection.kind == ACCESS):
+        return False
+    accepting = {node for node, logins in client.logins.items() if rejection.login in logins}
+    if rejection.kind == READ_ONLY:
+        requests = checked.requests.get(client.address, {})
+        return rejection.is_new and 2 * requests.get(checked.leader, 0) < requests.get(
+            rejection.node, 0
+        )
+    if rejection.login and client.logins:
+        return bool(accepting) and rejection.node not in accepting
+    return rejection.is_new and rejection.node not in client.nodes

@@ -1,0 +1,63 @@
+"""The metrics of the application's own clients. No label holds an address."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.judge.metrics.definition import FeatureMetrics, Kind, Metric, Sample
+
+from .analysis import Outcome
+from .result import ApplicationClients
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.judge.metrics.definition import Labels
+    from raftfleet.judge.verdict import DrillJudgement
+
+__all__ = ["METRICS"]
+
+_DRILL = ("cluster", "drill")
+
+
+def _samples(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
+    result = drill.features[ApplicationClients]
+    for outcome in Outcome if result.fates else ():
+        series = (*labels, outcome.value.replace(" ", "_"))
+        yield Sample("raftfleet_application_clients", series, len(result.having(outcome)))
+    if outage := result.outage:
+        yield Sample("raftfleet_application_outage_min_seconds", labels, outage.lo)
+        yield Sample("raftfleet_application_outage_max_seconds", labels, outage.hi)
+
+
+METRICS = FeatureMetrics(
+    topic="The application's own clients",
+    samples=_samples,
+    labels={
+        "client_outcome": "what became of a client: "
+        + ", ".join(f"`{outcome.value.replace(' ', '_')}`" for outcome in Outcome),
+    },
+    metrics=(
+        Metric(
+            "raftfleet_application_clients",
+            Kind.GAUGE,
+            (*_DRILL, "client_outcome"),
+            help="Number of the application's client addresses with each outcome in the drill's "
+            "latest run. Absent if no other client was seen.",
+        ),
+        Metric(
+            "raftfleet_application_outage_min_seconds",
+            Kind.GAUGE,
+            _DRILL,
+            help="Lower bound of the longest outage of an application's client in the drill's "
+            "latest run. Absent if no client had one, or if a client stayed rejected.",
+        ),
+        Metric(
+            "raftfleet_application_outage_max_seconds",
+            Kind.GAUGE,
+            _DRILL,
+            help="Upper bound of the longest outage of an application's client in the drill's "
+            "latest run. Absent if no client had one, or if a client stayed rejected.",
+        ),
+    ),
+)

@@ -1,0 +1,256 @@
+"""Follows the application's clients through one drill, and waits for them to recover."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from contextlib import nullcontext
+from itertools import pairwise
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.util.threads import parallel_dict
+from raftfleet.util.waiting import attempts, sleep, wait_until
+from raftfleet.workload.participants import Participant
+
+from .census import BASELINE
+from .domain import ACCESS, blamed_clients, longest_usual_pause
+from .events import ClientsFollowed, ClientsFound, RejectionsChecked, Span
+from .rejections import RejectionCounter
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Sequence
+    from contextlib import AbstractContextManager
+
+    from raftfleet.cluster import Control
+    from raftfleet.drills.declaration import Declaration
+    from raftfleet.util.waiting import Stop
+
+    from .census import Census
+    from .events import Client
+
+__all__ = ["DrillClients"]
+
+GRACE: Final = 10.0
+"""The seconds that a client is given to reappear, and to go without a rejection."""
+_LONGEST_GRACE: Final = 30.0
+_POLL: Final = 0.1
+_READING: Final = 1.0
+_MOST_SPANS: Final = 40
+_REPORTED_AFTER: Final = 5.0
+"""A host whose latest sample is older than this many seconds counts as unobserved."""
+
+
+class DrillClients(Participant):
+    """Records the clients before the fault, their responses, and the rejections that remain.
+
+    A drill without clients sends no request for this, and waits for nothing.
+    """
+
+    def __init__(self, census: Census, control: Control, drill: Declaration, stop: Stop) -> None:
+        self._census, self._control, self._drill, self._stop = census, control, drill, stop
+        self._recorder, self._clock = control.recorder, control.cluster.clock
+        self._found = ClientsFound()
+        self._baseline = RejectionCounter(control.cluster, with_logs=False)
+        self._missed: dict[str, list[str]] = defaultdict(list)
+
+    def observing(self, undo: Callable[[], object]) -> AbstractContextManager[str]:
+        """Record the clients, before raftfleet's own clients can be mistaken for them."""
+        del undo
+        found = self._census.take()
+        self._found = self._recorder.record(found)
+        if not found.clients:
+            self._census.watcher.cancel()
+        elif ACCESS in self._control.system.rejection_kinds:
+            self._baseline.read(self._live())
+            if self._baseline.has_denied_access:  # in the past, or all the time?
+                sleep(BASELINE, self._clock, self._stop)
+                self._baseline.read(self._live())
+        return nullcontext("")
+
+    def _live(self) -> tuple[str, ...]:
+        return self._recorder.cluster_state.live()
+
+    @property
+    def _followed(self) -> list[Client]:
+        return [c for c in self._found.clients if c.pause and not (c.shared or c.accepted)]
+
+    def _last_response(self, client: Client, nodes: Collection[str]) -> float:
+        peers = (self._census.watcher.nodes[node].peers.get(client.address) for node in nodes)
+        return max((peer.last_response for peer in peers if peer), default=-math.inf)
+
+    def await_recovery(self, without: str = "") -> str:
+        """Give the clients of an unavailable node time to move, before that node returns."""
+        if not (without and self._followed and self._control.writes.has_quorum()):
+            return ""
+        others = [node for node in self._control.cluster.names if node != without]
+
+        def waiting() -> list[Client]:
+            state = self._recorder.cluster_state
+            if without in state.live() and without not in state.isolated:
+                return []
+            return [
+                client
+                for client in self._followed
+                if without not in self._missed.get(client.address, ())
+                and self._last_response(client, [without]) > self._last_response(client, others)
+            ]
+
+        for client in self._await(waiting, f"other clients to work without {without}", GRACE):
+            self._missed[client.address].append(without)
+        self._control.waits.raise_if_interrupted()
+        return ""
+
+    def _await(
+        self, waiting: Callable[[], Sequence[Client]], what: str, timeout: float
+    ) -> Sequence[Client]:
+        """Wait until ``waiting`` returns no client, and return those that remain at the timeout."""
+        if not waiting():
+            return ()
+        with self._recorder.waiting(what, timeout) as wait:
+            wait_until(lambda: not waiting(), timeout, _POLL, self._clock, self._stop)
+            remaining = waiting()
+            wait.met = True  # a client that stays away can be a job that has ended
+        return remaining
+
+    def drain(self, *, verify: bool) -> None:
+        """Wait for the clients, and record what became of them. raftfleet's own have stopped."""
+        if not self._found.clients:
+            return
+        if verify and self._drill.leaves != "down" and self._control.writes.has_quorum():
+            self._await_silent_clients()
+            if self._found.detects_rejections:
+                self._check_rejections()
+        self._recorder.record(self._summary())
+        self._census.watcher.cancel()
+
+    def _await_silent_clients(self) -> None:
+        """Wait as long as a client has been silent, which covers an exponential backoff."""
+        began, nodes = self._clock.monotonic(), self._control.cluster.names
+
+        def waiting() -> list[Client]:
+            return [
+                client
+                for client in self._followed
+                for pause in [longest_usual_pause(client)]
+                if self._found.t - pause <= self._last_response(client, nodes) < began - pause
+            ]
+
+        silence = max((began - self._last_response(c, nodes) for c in waiting()), default=0.0)
+        self._await(waiting, "other clients to return", min(max(GRACE, silence), _LONGEST_GRACE))
+
+    def _check_rejections(self) -> None:
+        """Count rejections until no client is blamed for new ones, or beyond the recovery timeout."""
+        cluster, nodes = self._control.cluster, self._live()
+        counter = RejectionCounter(cluster, with_logs=True)
+        counter.read(nodes)
+        since, before = self._clock.monotonic(), self._requests({})
+        timeout, suspects = cluster.settings.wait_timeout, defaultdict[str, set[str]](set)
+
+        def checked() -> RejectionsChecked:
+            return RejectionsChecked(
+                since=since,
+                timeout=timeout,
+                leader=self._census.leader,
+                rejections=counter.rejections(self._baseline),
+                requests=self._requests(before),
+                suspects={node: tuple(sorted(found)) for node, found in suspects.items()},
+                unknown=self._unreadable() or {n: why for n, why in counter.unknown.items() if why},
+                move_back=self._move_back(),
+            )
+
+        if window := self._window(counter):
+            with self._recorder.waiting("other clients to be accepted", timeout + GRACE) as wait:
+                for attempt in attempts(timeout + GRACE, _READING, self._clock, self._stop):
+                    if attempt == 1:
+                        continue
+                    counter.read(nodes)
+                    rejecting = {r.node for r in checked().rejections if not r.address}
+                    if rejecting and self._clock.monotonic() < since + GRACE:
+                        for node, listed in parallel_dict(self._census.sessions, rejecting).items():
+                            suspects[node] |= {s.address for s in listed if s.suspect}
+                    last, now = self._last_blamed(checked()), self._clock.monotonic()
+                    if last >= since + timeout or now >= max(since + window, last + GRACE):
+                        break
+                wait.met = True  # the check decides
+        self._recorder.record(checked())
+
+    def _window(self, counter: RejectionCounter) -> float:
+        """Return for how long to count rejections at least. It is 0 if no client can be rejected."""
+        leader, recently = self._census.leader, self._clock.monotonic() - GRACE
+        followers = [node for node in self._control.cluster.names if leader not in {"", node}]
+        window = BASELINE * counter.has_denied_access_since(self._baseline)
+        for client in self._found.clients:
+            if self._last_response(client, followers) > recently:
+                has_moved = self._last_response(client, [leader]) > recently
+                is_left_behind = self._found.leader in client.nodes and not has_moved
+                # Such a client can read often, but write only every few seconds.
+                window = max(window, GRACE if is_left_behind else BASELINE)
+        return window
+
+    def _last_blamed(self, checked: RejectionsChecked) -> float:
+        """Return the time of the latest rejection of a client that the user has not accepted."""
+        times = [
+            rejection.last
+            for rejection in checked.rejections
+            if not all(c.accepted for c in blamed_clients(rejection, self._found, checked))
+        ]
+        return max(times, default=-math.inf)
+
+    def _move_back(self) -> str:
+        system, former = self._control.system, self._found.leader
+        if former in {"", self._census.leader}:
+            return ""
+        if system.switchover and system.switchover.takes_candidate:
+            return f"run `raftfleet drill switchover -e to={former}`"
+        return system.leadership_advice(self._control.cluster.access(former).node)
+
+    def _unreadable(self) -> dict[str, str]:
+        described = self._recorder.cluster_state.cluster
+        if self._control.system.logs_rejections and described and described.log_translation:
+            reason = f"its log is not in English (`{described.log_translation}`)"
+            return dict.fromkeys(self._control.cluster.names, reason)
+        return {}
+
+    def _requests(self, before: dict[str, dict[str, int]]) -> dict[str, dict[str, int]]:
+        """Return the requests since an earlier result of this method, by address and by node."""
+        activities = self._census.watcher.activities()
+        return {
+            client.address: {
+                node: count
+                for node, activity in activities[client.address].items()
+                if (count := activity.requests - before.get(client.address, {}).get(node, 0))
+            }
+            for client in self._found.clients
+        }
+
+    def _summary(self) -> ClientsFollowed:
+        now, watcher = self._clock.monotonic(), self._census.watcher
+        activities, gaps = watcher.activities(), {}
+        for node, sockets in watcher.nodes.items():
+            latest = self._found.t if sockets.problem else sockets.sampled
+            gaps[node] = (*sockets.gaps, *[(latest, now)] * (latest < now - _REPORTED_AFTER))
+        return ClientsFollowed(
+            spans={
+                client.address: {
+                    node: _merged(activity.spans, longest_usual_pause(client))
+                    for node, activity in activities[client.address].items()
+                }
+                for client in self._found.clients
+            },
+            missed={address: tuple(nodes) for address, nodes in self._missed.items()},
+            gaps={node: periods for node, periods in gaps.items() if periods},
+        )
+
+
+def _merged(spans: Sequence[Span], pause: float) -> tuple[Span, ...]:
+    """Join the spans that are only a usual pause apart. Of very many gaps, keep the longest."""
+    spans = [*spans]
+    gaps = sorted(b.first - a.last for a, b in pairwise(spans))
+    pause = max([pause, *gaps[:-_MOST_SPANS]])
+    merged: list[Span] = []
+    for span in spans:
+        if merged and span.first - merged[-1].last <= pause:
+            merged[-1] = merged[-1]._replace(last=span.last)
+        else:
+            merged.append(span)
+    return tuple(Span(*(round(t, 3) for t in span)) for span in merged)

@@ -1,0 +1,116 @@
+"""Counts the requests that the nodes reject, from their counters and their logs."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from raftfleet.cluster.hosts.host_shell import plain
+from raftfleet.errors import RaftfleetError
+from raftfleet.systems.protocol import AccessError
+from raftfleet.util.threads import parallel_map
+
+from .domain import ACCESS
+from .events import Rejection
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from raftfleet.cluster import Cluster
+    from raftfleet.systems.protocol import Rejections
+
+__all__ = ["RejectionCounter"]
+
+_TIMEOUT: Final = 3.0
+_LONGEST_TEXT: Final = 200
+_MOST_KEPT: Final = 200
+
+
+class _Key(NamedTuple):
+    node: str
+    kind: str
+    text: str
+    address: str
+    login: str
+
+
+class RejectionCounter:
+    """Accumulates the growth of the nodes' rejection counts between calls of `read`.
+
+    Attributes:
+        totals: The counts at the latest reading. Those of a log begin with the drill.
+        unknown: For each node that has never been read, the reason.
+    """
+
+    def __init__(self, cluster: Cluster, *, with_logs: bool) -> None:
+        self._cluster, self._with_logs = cluster, with_logs and cluster.system.logs_rejections
+        self.totals: Counter[_Key] = Counter()
+        self.unknown: dict[str, str] = {}
+        self._growth: dict[_Key, tuple[int, int, float]] = {}
+        self._lines: dict[str, set[str]] = {}
+
+    def read(self, nodes: Collection[str]) -> None:
+        """Read these nodes. The first reading of a node only sets its starting point."""
+        for node, counts in zip(nodes, parallel_map(self._counts, nodes), strict=True):
+            is_first = self.unknown.get(node) != ""
+            if isinstance(counts, str):
+                if is_first:
+                    self.unknown[node] = counts
+                continue
+            self.unknown[node], now = "", self._cluster.clock.monotonic()
+            for key, total in counts.items():
+                if not is_first and (growth := total - self.totals[key]) > 0:
+                    count, readings, _ = self._growth.get(key, (0, 0, now))
+                    self._growth[key] = (count + growth, readings + 1, now)
+                self.totals[key] = total
+
+    def _counts(self, node: str) -> Counter[_Key] | str:
+        """Return a node's current counts, or why they cannot be read."""
+        system, counts = self._cluster.system, Counter[_Key]()
+
+        def key_of(entry: Rejections) -> _Key:
+            text = plain(entry.text)[:_LONGEST_TEXT]
+            return _Key(node, entry.kind, text, entry.address, plain(entry.login))
+
+        try:
+            for entry in system.counted_rejections(self._cluster.access(node), timeout=_TIMEOUT):
+                counts[key_of(entry)] += entry.count
+        except (AccessError, RaftfleetError) as error:
+            return str(error)
+        if self._with_logs:
+            # A long log is read without its middle, so only lines that were not seen before count.
+            seen = self._lines.setdefault(node, set())
+            lines = {*self._cluster.uncollected_log(node).splitlines()} - seen
+            seen |= lines
+            for entry in system.logged_rejections(lines):
+                key = key_of(entry)
+                counts[key] = counts.get(key, self.totals[key]) + entry.count
+        return counts
+
+    @property
+    def has_denied_access(self) -> bool:
+        """Whether any node has counted a denied login or permission."""
+        return any(total and key.kind == ACCESS for key, total in self.totals.items())
+
+    def has_denied_access_since(self, earlier: RejectionCounter) -> bool:
+        """Return whether a count of denials differs from an earlier reading."""
+        return any(
+            key.kind == ACCESS and total and total != earlier.totals[key]
+            for key, total in self.totals.items()
+        )
+
+    def rejections(self, baseline: RejectionCounter) -> tuple[Rejection, ...]:
+        """Return the counts that have grown. ``baseline`` was read before the fault."""
+        largest = sorted(self._growth.items(), key=lambda item: -item[1][0])[:_MOST_KEPT]
+        return tuple(
+            Rejection(*key[:3], *growth, key.address, key.login, is_new=self._is_new(key, baseline))
+            for key, growth in largest
+        )
+
+    def _is_new(self, key: _Key, baseline: RejectionCounter) -> bool:
+        if key.address:  # no other node has rejected this client in the drill
+            return not any(
+                other.node != key.node and other[3:] == key[3:] and other.kind == key.kind
+                for other in self.totals
+            )
+        return key in baseline.totals and key not in baseline._growth

@@ -1,0 +1,75 @@
+"""Looks for the application's own clients during a plan, an audit and a drill."""
+
+from __future__ import annotations
+
+import datetime as dt
+from contextlib import contextmanager
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.session.feature_run import FeatureRun
+
+from .census import Census
+from .events import ClientsFound
+from .participant import DrillClients
+from .settings import read_settings
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.cluster import Control
+    from raftfleet.drills.declaration import Declaration
+    from raftfleet.session.feature_run import RunContext
+    from raftfleet.workload.participants import Participant
+
+    from .settings import Settings
+
+__all__ = ["ClientsRun"]
+
+_GLANCE: Final = 0.6
+"""The seconds for which a plan or an audit looks for clients with short connections."""
+
+
+class ClientsRun(FeatureRun):
+    """Observes the connections to the nodes, unless `raft_clients` is false."""
+
+    def __init__(self, run: RunContext) -> None:
+        super().__init__(run)
+        self._census: Census | None = None
+
+    @cached_property
+    def _settings(self) -> Settings:
+        today = dt.datetime.fromtimestamp(self.run.clock.wall(), dt.UTC).date()
+        return read_settings(self.run.fleet, today)
+
+    def check(self) -> None:
+        """Raise `UsageError` if a setting is invalid."""
+        _ = self._settings
+
+    @contextmanager
+    def watching(self, control: Control) -> Iterator[None]:
+        """Observe the connections during the `with` block."""
+        if not self._settings.enabled:
+            yield
+            return
+        census = self._census = Census(self.run, control.cluster, self._settings)
+        try:
+            yield
+        finally:
+            self._census = None
+            census.watcher.close()
+
+    def observations(self) -> dict[str, str]:
+        """Return the clients that use the cluster, and the nodes whose clients are unknown."""
+        if self._census is None:
+            return {}
+        found = self._census.take(at_least=_GLANCE)
+        text = ". Also, ".join(filter(None, [found.text, found.unknown_text]))
+        return {"clients": text} if text else {}
+
+    def join(self, control: Control, drill: Declaration) -> Participant | None:
+        """Return the participant that follows the clients."""
+        if self._census is None:
+            self.run.recorder.record(ClientsFound(disabled=True))
+            return None
+        return DrillClients(self._census, control, drill, self.run.signals.stop)

@@ -1,0 +1,112 @@
+"""Reads the inventory's settings for the application's clients, and the addresses of its hosts."""
+
+from __future__ import annotations
+
+import ipaddress
+import socket
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.cluster import identity_of
+from raftfleet.cluster.inspection.node_network import is_ip_address
+from raftfleet.errors import RaftfleetError
+from raftfleet.project.acceptances import AcceptanceList
+from raftfleet.project.cluster_variables import (
+    cluster_switch,
+    cluster_variable,
+)
+from raftfleet.util.messages import warn_once
+from raftfleet.util.record import Record
+
+if TYPE_CHECKING:
+    import datetime as dt
+    from collections.abc import Iterator, Mapping
+
+    from raftfleet.project.fleet import Fleet
+
+__all__ = [
+    "Settings",
+    "controller_addresses",
+    "inventory_addresses",
+    "own_client_hosts",
+    "read_settings",
+]
+
+_ACCEPTED: Final = AcceptanceList("raft_accepted_clients", "client", ())
+
+
+class Settings(Record, frozen=True):
+    """The values of `raft_clients`, `raft_count_client_outages` and `raft_accepted_clients`."""
+
+    enabled: bool = True
+    limited: bool = False
+    accepted: Mapping[str, str] = {}
+
+    def reason_to_accept(self, address: str, name: str) -> str:
+        """Return the user's reason for accepting a client's failure, or ""."""
+        for client, reason in self.accepted.items():
+            with suppress(ValueError):
+                if ipaddress.ip_address(address) in ipaddress.ip_network(client, strict=False):
+                    return reason
+            if client == name:
+                return reason
+        return ""
+
+
+def read_settings(fleet: Fleet, today: dt.date) -> Settings:
+    """Return the settings without expired entries. Raises `UsageError` if one is invalid."""
+    entries, mark = cluster_variable(fleet, _ACCEPTED.variable)
+    accepted = {}
+    for entry in _ACCEPTED.entries(entries or (), {}, mark):
+        client, place = str(entry["client"]), f"`{_ACCEPTED.variable}`"
+        if entry["expires"] < today:
+            warn_once(f"the entry for {client} in {place} expired on {entry['expires']}")
+        elif client in fleet.inventory.hosts or is_ip_address(client.partition("/")[0]):
+            accepted[client] = str(entry["reason"])
+        else:
+            warn_once(
+                f"the entry for {client} in {place} matches no client, because it is "
+                "neither an IP address, a network nor a host of the inventory"
+            )
+    return Settings(
+        enabled=cluster_switch(fleet, "raft_clients", default=True),
+        limited=cluster_switch(fleet, "raft_count_client_outages", default=False),
+        accepted=accepted,
+    )
+
+
+def inventory_addresses(fleet: Fleet) -> dict[str, str]:
+    """Return the SSH address of each inventory host. It can be a host name."""
+    addresses = {}
+    for name in fleet.inventory.hosts:
+        with suppress(RaftfleetError, KeyError):  # an unrelated host can have invalid variables
+            addresses[name] = identity_of(name, fleet.location(name), name).address
+    return addresses
+
+
+def own_client_hosts(fleet: Fleet) -> set[str]:
+    """Return the hosts and proxies through which raftfleet's own endpoints and probes connect."""
+    variables = fleet.variables(next(iter(fleet.hosts.values())))
+    endpoints, probes = variables.get("raft_endpoints"), variables.get("raft_probes")
+    groups = (group.values() for group in (endpoints, probes) if isinstance(group, dict))
+    entries = [variables.get("raft_standard_client"), *(e for group in groups for e in group)]
+    return {host for entry in entries if isinstance(entry, dict) for host in _hosts_of(entry)}
+
+
+def _hosts_of(entry: Mapping[str, object]) -> Iterator[str]:
+    yield from (str(entry[key]) for key in ("via", "host") if entry.get(key))
+    address = entry.get("address") or ""
+    for server in address if isinstance(address, list) else str(address).split(","):
+        yield (str(server).rpartition(":")[0] or str(server)).strip("[] ")
+
+
+def controller_addresses(nodes: set[str]) -> set[str]:
+    """Return the addresses from which this machine would connect to these IP addresses."""
+    addresses = set()
+    for node in nodes:
+        family = socket.AF_INET6 if ":" in node else socket.AF_INET
+        # Connecting a UDP socket only selects a route. It sends nothing.
+        with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
+            probe.connect((node, 9))
+            addresses.add(probe.getsockname()[0])
+    return addresses

@@ -1,0 +1,246 @@
+"""`clients-recover` reports what became of each client, and fails only for a proven lockout."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from raftfleet.commands.serve.suspension import reason_to_suspend
+from raftfleet.features.clients.events import (
+    Client,
+    ClientsFollowed,
+    ClientsFound,
+    Rejection,
+    RejectionsChecked,
+    Span,
+)
+from raftfleet.features.clients.result import CHECK, ApplicationClients
+from raftfleet.judge.history.extract import entries_of
+from raftfleet.judge.metrics import run_metrics
+from raftfleet.judge.report.summary_json import judgement_json
+from raftfleet.judge.report.verdict_lines import result_rows
+from raftfleet.judge.verdict import Severity, Verdict, judge
+from raftfleet.testing.journal import Story
+
+if TYPE_CHECKING:
+    from raftfleet.journal import Journal
+
+APP, OTHER = "192.0.2.1", "192.0.2.2"
+ALL = ("n1", "n2", "n3")
+FOLLOWS = {"n1": [(-3, 0)], "n2": [(6, 80)]}
+STAYS = {"n1": [(-3, 0), (16, 80)]}
+
+
+def client(address: str = APP, nodes: tuple[str, ...] = ("n1",), **fields: Any) -> Client:
+    return Client(address, nodes, nodes, **{"pause": 0.25, **fields})
+
+
+def drill(
+    spans: dict[str, list[tuple[float, float]]],
+    *clients: Client,
+    rejections: tuple[dict[str, Any], ...] = (),
+    checked: dict[str, Any] | None = None,
+    gaps: dict[str, tuple[float, float]] | None = None,
+    missed: bool = False,
+    budget: dict[str, float] | None = None,
+    **found: Any,
+) -> Journal:
+    """Kill the leader n1 at 0 s, elect n2 at 4 s, restart n1 at 15 s, and count from 20 s to 80 s."""
+    story = (
+        Story()
+        .running()
+        .drill(
+            "terms-monotonic",
+            budget=budget or {},
+            stated=dict.fromkeys(budget or (), "the inventory"),
+        )
+    )
+    clients = clients or (client(),)
+    story.record(
+        ClientsFound(clients=clients, **{"leader": "n1", "detects_rejections": True, **found})
+    )
+    zero = story.now
+    story.stop("n1", "KILL", took=0.01, status=None, lines=()).let(4).elect("n2", term=2)
+    story.let(11).start("n1").elect("n2", term=2).let(65)
+    lasting = {"node": "n1", "kind": "read_only", "text": "READONLY", "count": 300, "readings": 60}
+    story.record(
+        RejectionsChecked(
+            since=zero + 20,
+            timeout=60,
+            leader="n2",
+            move_back="run `move`",
+            rejections=tuple(
+                Rejection(**{**lasting, **entry, "last": zero + entry.get("last", 80.1)})
+                for entry in rejections
+            ),
+            **{"requests": {APP: {"n1": 300}}, **(checked or {})},
+        )
+    )
+    periods = {
+        node: tuple(Span(zero + lo - 0.25, zero + lo, zero + hi) for lo, hi in periods)
+        for node, periods in spans.items()
+    }
+    story.record(
+        ClientsFollowed(
+            t=zero + 80.2,
+            spans={each.address: periods for each in clients},
+            missed={APP: ("n1",)} if missed else {},
+            gaps={node: ((zero + lo, zero + hi),) for node, (lo, hi) in (gaps or {}).items()},
+        )
+    )
+    return story.end().journal()
+
+
+def row(journal: Journal) -> str:
+    rows = result_rows(judge(journal).summary)
+    return next(row.text for row in rows if row.about == "clients")
+
+
+def findings(journal: Journal) -> list[Severity]:
+    return [f.severity for f in judge(journal).drills[0].findings if f.check == CHECK]
+
+
+@pytest.mark.parametrize(
+    ("spans", "fields", "text"),
+    [
+        (FOLLOWS, {}, "served again after 5.4-6.0 s"),
+        # The responses of a follower can be errors.
+        ({"n1": [(-3, 0)], "n2": [(1, 80)]}, {}, "served again after 3.4-4.1 s"),
+        ({"n1": [(-3, 0)], "n3": [(1, 80)], "n2": [(9, 80)]}, {}, "served again after 8.4-9.0 s"),
+        # A pause long after the fault is the application's own.
+        ({"n1": [(-3, 0)], "n2": [(6, 30), (60, 80)]}, {}, "served again after 5.4-6.0 s"),
+        ({"n3": [(-3, 80)]}, {"nodes": ("n3",)}, "not interrupted"),
+        ({"n1": [(-3, 0)]}, {}, "not seen again"),
+        ({"n1": [(-3, 0)]}, {"pause": None}, "idle"),
+        (FOLLOWS, {"shared": True}, "not measured"),
+    ],
+)
+def test_the_outcome_of_a_client(spans: Any, fields: Any, text: str) -> None:
+    journal = drill(spans, client(**fields))
+    assert row(journal) == f"{APP} {text}"
+    assert (judge(journal).verdict, findings(journal)) == (Verdict.PASS, [])
+
+
+def test_a_client_that_stays_rejected_fails_the_drill_and_suspends_serve() -> None:
+    journal = drill(STAYS, client(name="billing"), rejections=({},))
+    judgement = judge(journal)
+    (violation,) = judgement.drills[0].of(Severity.VIOLATION)
+    assert violation.message == (
+        "the client billing worked before the fault, but n1 still rejected it 60 s after the "
+        "cluster had recovered: READONLY"
+    )
+    assert violation.hint.startswith("to make n1 the leader again, run `move`.")
+    assert row(journal) == "billing still rejected by n1"
+    assert reason_to_suspend(judgement, journal, lambda: None) == "n1 rejects the client billing"
+    assert "raftfleet_application_outage_max_seconds" not in run_metrics(judgement, journal).values
+
+
+def test_an_accepted_client_is_only_noted() -> None:
+    journal = drill(STAYS, client(accepted="OPS-1"), rejections=({"last": 22},))
+    assert findings(journal) == [Severity.NOTE]
+    assert row(journal).endswith("still rejected by n1 (accepted)")
+    assert not reason_to_suspend(judge(journal), journal, lambda: None)
+
+
+@pytest.mark.parametrize(
+    ("rejections", "requests"),
+    [
+        pytest.param(({"last": 70},), {"n1": 250}, id="it recovers in time"),
+        pytest.param(({"readings": 2},), {"n1": 2}, id="it does not keep trying"),
+        pytest.param(({},), {"n1": 300, "n2": 300}, id="it tries one node after another"),
+        pytest.param(({}, {"node": "n3"}), {"n1": 300}, id="a health check writes to all nodes"),
+        pytest.param(({"node": "n3"},), {"n3": 300}, id="that follower rejected it before"),
+    ],
+)
+def test_a_rejection_that_proves_no_lockout_does_not_fail(rejections: Any, requests: Any) -> None:
+    journal = drill(
+        STAYS,
+        client(nodes=("n1", "n3")),
+        rejections=rejections,
+        checked={"requests": {APP: requests}},
+    )
+    assert judge(journal).verdict is Verdict.PASS
+
+
+def test_a_rejection_is_not_blamed_on_an_agent_or_on_a_reader() -> None:
+    agent = client("192.0.2.3", ALL)
+    requests = {APP: {"n1": 300}, OTHER: {"n1": 900}, agent.address: dict.fromkeys(ALL, 60)}
+
+    def message(**checked: Any) -> str:
+        clients = (client(), client(OTHER), agent)
+        journal = drill(
+            STAYS, *clients, rejections=({},), checked={"requests": requests, **checked}
+        )
+        return judge(journal).features[ApplicationClients].halted
+
+    assert message() == f"n1 rejects one of the clients {APP}, {OTHER}"
+    assert message(suspects={"n1": (APP,)}) == f"n1 rejects the client {APP}"
+    assert not message(suspects={"n1": ("192.0.2.99",)})
+
+
+def test_rejections_of_an_unknown_client_on_the_former_leader_are_a_warning() -> None:
+    journal = drill(FOLLOWS, rejections=({},), checked={"requests": {APP: {"n2": 300}}})
+    assert findings(journal) == [Severity.WARNING]
+
+
+@pytest.mark.parametrize(
+    ("rejection", "fields", "verdict"),
+    [
+        ({"is_new": True}, {}, Verdict.FAIL),
+        ({"is_new": False}, {}, Verdict.PASS),
+        ({"is_new": True, "count": 6}, {}, Verdict.PASS),
+        ({"is_new": True}, {"nodes": ALL}, Verdict.PASS),
+        ({"is_new": True, "address": APP}, {}, Verdict.FAIL),
+        ({"is_new": False, "address": APP}, {}, Verdict.PASS),
+        ({"is_new": True, "address": APP, "node": "n3"}, {}, Verdict.PASS),
+        ({"address": APP, "login": "shop"}, {"logins": {"n1": ("shop",)}}, Verdict.FAIL),
+        ({"address": APP, "login": "agent"}, {"logins": {"n1": ("shop",)}}, Verdict.PASS),
+    ],
+)
+def test_a_denied_login_fails_only_if_it_worked_before(
+    rejection: Any, fields: Any, verdict: Verdict
+) -> None:
+    denial = {"node": "n2", "kind": "access", **rejection}
+    checked = {"requests": {APP: {"n2": 300}}}
+    journal = drill(FOLLOWS, client(**fields), rejections=(denial,), checked=checked)
+    assert judge(journal).verdict is verdict
+
+
+def test_a_client_that_returns_only_with_its_node_is_a_warning() -> None:
+    journal = drill(STAYS, missed=True)
+    assert row(journal) == f"{APP} back only with n1, after 15.4-16.0 s"
+    assert findings(journal) == [Severity.WARNING]
+    assert findings(drill({"n1": [(-3, 0)], "n2": [(16, 80)]}, missed=True)) == []
+
+
+def test_what_was_not_seen_is_unknown() -> None:
+    assert row(drill({"n1": [(-3, 0)]}, gaps={"n2": (0, 80)})) == f"{APP} not measured"
+    assert row(drill(STAYS, checked={"unknown": {"n1": "no counter"}})) == f"{APP} not measured"
+    assert row(drill(FOLLOWS, gaps={"n3": (1, 7)})).endswith("after 0.7-6.0 s")
+    assert "the clients of n3 are unknown" in row(drill(FOLLOWS, unknown={"n3": "no python3"}))
+
+
+def test_the_outage_is_exported_without_addresses() -> None:
+    journal = drill(FOLLOWS)
+    judgement = judge(journal)
+    values = run_metrics(judgement, journal).values
+    assert values["raftfleet_application_outage_max_seconds"] == {
+        ("raft", "told"): pytest.approx(6, abs=0.01)
+    }
+    assert APP not in str(values)
+    (entry,) = entries_of(judgement, journal)
+    assert [s.kind for s in entry.run.samples if s.measure == "clients"] == ["the application"]
+    (entry,) = judgement_json(judgement)["drills"][0]["clients"]
+    assert (entry["address"], entry["outcome"]) == (APP, "served again")
+
+
+@pytest.mark.parametrize("limited", [False, True])
+def test_the_outage_counts_against_the_limit_only_on_request(limited) -> None:
+    journal = drill(FOLLOWS, budget={"outage": 2}, limited=limited)
+    assert findings(journal) == [Severity.VIOLATION] * limited
+
+
+def test_many_clients_take_one_short_line() -> None:
+    journal = drill(FOLLOWS, *(client(f"192.0.2.{number}") for number in range(1, 201)))
+    assert row(journal) == f"{APP} served again after 5.4-6.0 s (and 199 more)"
