@@ -29,7 +29,7 @@ public class Application {
         var pool = new HikariDataSource();
         var servers = String.join(",", withPort(addresses, 5432));
         pool.setJdbcUrl("jdbc:postgresql://" + servers + "/postgres" + (pinned ? "" : "?targetServerType=primary"));
-        pool.setUsername(pinned ? "billing" : "shop");
+        pool.setUsername("shop");
         pool.setPassword(PASSWORD);
         pool.setMaximumPoolSize(4);
         return () -> {

@@ -1,0 +1,95 @@
+"""A drill reports what applications on real client libraries have logged, without any configuration."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from tests.e2e.libraries.applications import cluster_with_client_hosts, running_applications
+from tests.products.kafka.cluster import create_topics
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.sandbox import SandboxHost
+    from tests.e2e.libraries.applications import Application
+    from tests.products.cluster import ProductCluster
+
+    Setup = tuple[ProductCluster, Sequence[SandboxHost]]
+
+pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
+
+LIBRARIES = {
+    "redis": ("redis-py", "lettuce", "jedis"),
+    "patroni": ("hikari",),
+    "zookeeper": ("kazoo",),
+    "kafka": ("librdkafka", "kafka-clients"),
+}
+
+
+@pytest.fixture
+def setup(tmp_path, product: str) -> Iterator[Setup]:
+    with cluster_with_client_hosts(tmp_path, product, len(LIBRARIES[product])) as (cluster, hosts):
+        if product == "patroni":
+            create = "CREATE USER shop PASSWORD 'madeup' IN ROLE pg_write_all_data"
+            cluster.sql(cluster.leader(), create)
+        elif product == "kafka":
+            create_topics(cluster.config, {"visits": ([1, 2, 3], {})})
+        yield cluster, hosts
+
+
+def crash(cluster: ProductCluster, code: int) -> tuple[str, dict[str, dict[str, Any]]]:
+    """Kill the leader, and return the drill's output and its clients by address."""
+    output = cluster.drill("crash")
+    print(output.text)  # noqa: T201 - shown with `-s`
+    assert output.code == code, output.text
+    (drill,) = cluster.fleet.summary()["drills"]
+    return output.unwrapped, {client["address"]: client for client in drill["clients"]}
+
+
+def agrees(application: Application, client: dict[str, Any], since: float) -> bool:
+    """Return whether both bounds of the reported outage are within 1 s or 10% of the logged one."""
+    logged, outage = application.longest_outage(since), client["outage"] or {"lo": 0, "hi": 0}
+    print(f"{application.library}: logged {logged:.2f} s, {client['outcome']} {outage}")  # noqa: T201
+    return all(abs(outage[bound] - logged) <= max(1, logged / 10) for bound in ("lo", "hi"))
+
+
+@pytest.mark.parametrize("product", LIBRARIES)
+def test_the_reported_outage_agrees_with_the_log(setup: Setup, product: str) -> None:
+    cluster, hosts = setup
+    with running_applications(cluster, hosts, LIBRARIES[product], "follows") as applications:
+        began = time.time()
+        text, clients = crash(cluster, 0)
+        assert [application.last_outcome for application in applications] == ["ok"] * len(hosts)
+    assert clients.keys() == {host.address for host in hosts}
+    assert [
+        app.library for app in applications if not agrees(app, clients[app.address], began)
+    ] == []
+    assert "clients-recover" not in text
+
+
+@pytest.mark.parametrize(("product", "error"), [("redis", "READONLY"), ("patroni", "read-only")])
+def test_a_client_that_stays_on_the_former_leader_fails_the_drill(
+    setup: Setup, product: str, error: str
+) -> None:
+    cluster, hosts = setup
+    with running_applications(cluster, hosts, LIBRARIES[product], "pinned") as applications:
+        text, clients = crash(cluster, 3)
+        assert all(application.last_outcome.startswith("error") for application in applications)
+    assert [clients[host.address]["outcome"] for host in hosts] == ["rejected"] * len(hosts)
+    assert error in text.partition("verdict: FAIL")[2]
+
+
+@pytest.mark.parametrize("product", ["zookeeper"])
+def test_a_client_that_only_returns_with_its_node_causes_a_warning(
+    setup: Setup, product: str
+) -> None:
+    cluster, hosts = setup
+    with running_applications(cluster, hosts, LIBRARIES[product], "pinned") as (application,):
+        began = time.time()
+        text, clients = crash(cluster, 0)
+    assert clients[application.address]["outcome"] == "pinned"
+    assert agrees(application, clients[application.address], began)
+    assert "would not survive the loss of that host" in text
