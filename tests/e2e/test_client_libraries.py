@@ -51,9 +51,9 @@ def crash(cluster: ProductCluster, code: int) -> tuple[str, dict[str, dict[str, 
 
 def agrees(application: Application, client: dict[str, Any], since: float) -> bool:
     """Return whether both bounds of the reported outage are within 1 s or 10% of the logged one."""
-    logged, outage = application.longest_outage(since), client["outage"] or {"lo": 0, "hi": 0}
+    logged, outage = application.longest_outage(since), client["outage"] or [0, 0]
     print(f"{application.library}: logged {logged:.2f} s, {client['outcome']} {outage}")  # noqa: T201
-    return all(abs(outage[bound] - logged) <= max(1, logged / 10) for bound in ("lo", "hi"))
+    return all(abs(bound - logged) <= max(1, logged / 10) for bound in outage)
 
 
 @pytest.mark.parametrize("product", LIBRARIES)
