@@ -35,6 +35,7 @@ from .distance import record_distance
 from .recovery_gate import RecoveryGate
 from .recovery_watch import watching_recovery
 from .setup import set_up
+from .thread_failures import ThreadFailures
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
@@ -137,6 +138,7 @@ class LiveSteps:
     def join(self) -> Participants:
         """Return the parts that features take in the drill, and make them available to its tasks."""
         participants = self._join()
+        participants.append(ThreadFailures(self._control.recorder))
         participants.append(RecoveryGate(self._control))
         self._control.writes.participants = participants
         return participants

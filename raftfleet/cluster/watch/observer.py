@@ -133,7 +133,8 @@ class Observer:
 
     def check(self) -> None:
         """If a thread that polls the nodes has crashed, raise its exception."""
-        self._threads.check()
+        if self._threads.failed:  # a `RaftfleetError` lets the remaining steps of a cleanup run
+            raise RaftfleetError("the nodes are no longer observed, because of an internal error")
         for name, poller in self._pollers.items():
             if isinstance(error := poller.defect, RaftfleetError):
                 raise error

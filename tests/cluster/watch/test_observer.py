@@ -14,7 +14,7 @@ import pytest
 
 from raftfleet.cluster import Observer
 from raftfleet.cluster.api.connections import NodeAccess
-from raftfleet.errors import JournalError, UnreachableError
+from raftfleet.errors import JournalError, RaftfleetError, UnreachableError
 from raftfleet.journal import ProcessState, Recorder
 from raftfleet.journal.events import (
     CoverageSampled,
@@ -248,7 +248,7 @@ def test_a_defect_beside_the_polls_surfaces(bench: Bench) -> None:
     watcher = observer(bench, system, reconcile)
     bench.recorder.record(NodeFound(node="n1", incarnation=None))
     watcher.start()
-    with pytest.raises(ZeroDivisionError):
+    with pytest.raises(RaftfleetError, match="no longer observed"):
         until(watcher.check, "the defect")
     with pytest.raises(ZeroDivisionError):
         watcher.stop()
