@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
@@ -17,10 +16,12 @@ from raftfleet.journal.values import Role, describe_group
 from raftfleet.util.clock import Deadline
 from raftfleet.util.reasons import joined
 from raftfleet.util.record import Record
+from raftfleet.util.waiting import sleep
 
 from .recovery.replicas import PromotionLag
 
 if TYPE_CHECKING:
+    import threading
     from collections.abc import Callable, Collection, Mapping, Sequence
 
     from raftfleet.journal import ClusterState, Leader
@@ -33,7 +34,6 @@ if TYPE_CHECKING:
 __all__ = ["Failover", "Waits", "failover", "silent_nodes"]
 
 T = TypeVar("T")
-_CHECK_STOP_EVERY = 0.5
 _FIRST_STATUS = 5.0
 _LEARNERS_LISTED = 2.0
 
@@ -350,11 +350,8 @@ class Waits:
 
         ``what`` describes the purpose of the wait in the journal.
         """
-        clock = self._cluster.clock
-        deadline, wakeup = Deadline.after(seconds, clock), threading.Condition()
-        with self._recorder.waiting(what, seconds), wakeup:
-            while not (deadline.passed or self._stopped):
-                clock.wait(wakeup, min(deadline.left, _CHECK_STOP_EVERY))
+        with self._recorder.waiting(what, seconds):
+            sleep(seconds, self._cluster.clock, self._stop)
         self.raise_if_interrupted()
 
     def until(

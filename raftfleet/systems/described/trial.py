@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import time
 from collections import Counter
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final
@@ -15,6 +14,7 @@ from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, Refused
 from raftfleet.systems.queries import HttpQuery
 from raftfleet.systems.reported_settings import unreadable_in
 from raftfleet.util.record import Record
+from raftfleet.util.waiting import attempts
 
 from .client import NodeClient, UnexpectedResponseError
 from .sections.writes import ClientSection, WritesSection
@@ -386,8 +386,7 @@ def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool
     Returns the last value that was read, or the exception if the last read failed.
     """
     assert system.writes is not None  # noqa: S101 - the caller wrote with them
-    until = time.monotonic() + _REPLICATION_TIMEOUT
-    while True:
+    for _ in attempts(_REPLICATION_TIMEOUT, _PAUSE):
         observed: Any
         try:
             observed = system.writes.read(at, [key], timeout=_TIMEOUT)[key]
@@ -396,9 +395,9 @@ def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool
         unanswered = isinstance(observed, AccessError) and not isinstance(
             observed, UnexpectedResponseError
         )
-        if (wanted(observed) and not unanswered) or time.monotonic() >= until:
-            return observed
-        time.sleep(_PAUSE)
+        if wanted(observed) and not unanswered:
+            break
+    return observed
 
 
 def try_logs(system: Described, name: str, text: bytes) -> TrialResult:
