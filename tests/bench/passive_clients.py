@@ -9,12 +9,13 @@ a line for each attempt.
 # ruff: noqa: T201
 from __future__ import annotations
 
+import json
 import socket
 import ssl
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
 from http.client import HTTPConnection, HTTPSConnection
 from typing import TYPE_CHECKING, NamedTuple
@@ -27,6 +28,7 @@ from kazoo.client import KazooClient
 from redis import Redis
 
 from tests.e2e.libraries.applications import process_on
+from tests.products.galera.cluster import PORT as GALERA_PORT
 from tests.products.waiting import eventually
 
 if TYPE_CHECKING:
@@ -41,6 +43,12 @@ if TYPE_CHECKING:
 KINDS = {"reader": 0.2, "health-check": 1.0, "agent": 2.0}
 """The seconds between two requests. Only the health check connects again for each request."""
 _TIMEOUT = 2
+
+
+def _tls() -> ssl.SSLContext:
+    context = ssl.create_default_context(cafile="tls/ca.crt")
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
 
 
 @contextmanager
@@ -58,11 +66,29 @@ def _postgresql(query: str, address: str, role: str = "any") -> Iterator[Callabl
 
 @contextmanager
 def _mariadb(query: str, address: str) -> Iterator[Callable[[], object]]:
-    from tests.products.galera.cluster import PORT  # noqa: PLC0415 - slow to import
-
     options = {"user": "app", "password": "madeup", "read_timeout": _TIMEOUT, "autocommit": True}
-    with pymysql.connect(host=address, port=PORT, ssl_disabled=True, **options) as connection:
+    with pymysql.connect(
+        host=address, port=GALERA_PORT, ssl_disabled=True, **options
+    ) as connection:
         yield partial(connection.cursor().execute, query)
+
+
+@contextmanager
+def _denied_by_mariadb(address: str) -> Iterator[Callable[[], object]]:
+    """A check without a password, for which a denial shows that the server is up."""
+    with suppress(pymysql.OperationalError):
+        pymysql.connect(host=address, port=GALERA_PORT, user="app", ssl_disabled=True)
+    yield lambda: None
+
+
+@contextmanager
+def _nats(password: str, address: str) -> Iterator[Callable[[], object]]:
+    login = json.dumps({"user": "app", "pass": password, "verbose": False})
+    with socket.create_connection((address, 4333), _TIMEOUT) as plain:
+        plain.recv(4096)
+        with _tls().wrap_socket(plain, server_hostname=address) as connection:
+            connection.sendall(f"CONNECT {login}\r\n".encode())
+            yield lambda: (connection.sendall(b"PING\r\nPONG\r\n"), connection.recv(4096)[0])
 
 
 @contextmanager
@@ -92,10 +118,7 @@ def _rabbitmq(address: str) -> Iterator[Callable[[], object]]:
 
 @contextmanager
 def _http(port: int, path: str, address: str, *, tls: bool) -> Iterator[Callable[[], object]]:
-    context = ssl.create_default_context(cafile="tls/ca.crt") if tls else None
-    if context:
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    kind = partial(HTTPSConnection, context=context) if tls else HTTPConnection
+    kind = partial(HTTPSConnection, context=_tls()) if tls else HTTPConnection
 
     def get() -> None:
         connection.request("GET", path)
@@ -135,7 +158,7 @@ PRODUCTS = {
     ),
     "galera": Clients(
         partial(_mariadb, "SELECT count(*) FROM information_schema.tables"),
-        partial(_mariadb, "SELECT 1"),
+        _denied_by_mariadb,
         partial(_mariadb, "SHOW STATUS LIKE 'wsrep%'"),
     ),
     "zookeeper": Clients(
@@ -155,8 +178,9 @@ PRODUCTS = {
         partial(_https, 8300, "/v1/sys/health"),
         partial(_https, 8300, "/v1/sys/seal-status"),
     ),
+    # The agent's password is outdated, so it is denied before and after each fault.
     "nats": Clients(
-        partial(_https, 8333, "/jsz"), partial(_tcp, 4333, b""), partial(_https, 8333, "/varz")
+        partial(_nats, "made-up"), partial(_tcp, 4333, b""), partial(_nats, "outdated")
     ),
     "robustmq": Clients(
         partial(_plain, 58080, "/"), partial(_tcp, 1883, b""), partial(_plain, 58080, "/metrics")

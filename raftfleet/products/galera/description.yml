@@ -199,6 +199,14 @@ writes:
       sql: {file: scripts/clean_up.sql}
     acknowledged: answer is search('done')
 
+# An address that the server has resolved to a name matches neither pattern.
+clients:
+  sessions:
+    ask: {sql: "SELECT host, user FROM information_schema.processlist WHERE command != 'Connect';"}
+    line: '^(?P<address>[\da-f:.]+):\d+\t(?P<login>.*)$'
+  logged:
+    access: ["Access denied for user '(?P<login>[^']+)'@'(?P<address>[\\da-f]*[:.][\\da-f:.]+)'(?= \\(using password)"]
+
 logs:
   files: ["{{ galera_logs }}"]
   line: '^(?P<time>\S+ +\S+) \d+ \[(?P<level>\w+)\] (?P<message>.*)'

@@ -123,6 +123,10 @@ class Kafka(System):
             *(Port(f"listener-{number}", number) for number in variables.other_ports),
         )
 
+    def client_ports(self, node: Node) -> Sequence[int]:
+        """Return the ports of all listeners but the controller's."""
+        return [port.number for port in self.ports(node) if port.name != CONTROLLER]
+
     def check(self, nodes: Sequence[Node]) -> None:
         """Raise `UsageError` for an invalid variable, or if the nodes are not a whole cluster."""
         variables = {node.identity.id: read_variables(node) for node in nodes}

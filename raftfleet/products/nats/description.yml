@@ -290,6 +290,14 @@ switchover:
 
 lacks: {maintenance: NATS compacts its streams and Raft logs automatically}
 
+clients:
+  sessions:                         # older servers would list a token as the user
+    ask: {monitoring: "/connz?limit=2000&auth={{ 0 if nats_token else 1 }}"}
+    line: '"ip": *"(?P<address>[^"]+)"(?:(?:(?!"cid")[\s\S])*?"authorized_user": *"(?P<login>[^"]*)")?'
+  logged:
+    access:
+      - '\[?(?P<address>[\da-f:.]+)\]?:\d+ - cid:\d+ - (?:.* - )?(?P<error>authentication error - (?:User|Nkey) "(?P<login>[^"]+)")'
+
 logs:
   files: ["{{ nats_logs }}"]
   line: '^\[\d+\] (?P<time>\S+ \S+) \[(?P<level>\w+)\] (?P<message>.*)'

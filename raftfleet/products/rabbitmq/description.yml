@@ -44,6 +44,8 @@ variables:
   rabbitmq_port: 5672
   # The port for Erlang distribution between the nodes.
   rabbitmq_distribution_port: 25672
+  # The further ports on which applications are observed, such as those for TLS, MQTT and streams.
+  rabbitmq_other_client_ports: []
   # The data directory. If it is empty, it is read from the server.
   rabbitmq_data_dir: ""
   # The directories of the quorum queues and their write-ahead log, if they are elsewhere. They are read from the server.
@@ -147,6 +149,8 @@ settings:
     erlang: {file: scripts/settings.erl}
   rabbitmq_port: json.ports.amqp | default(json.ports['amqp/ssl'])
   rabbitmq_distribution_port: json.ports.clustering | default(json.ports['clustering/ssl'])
+  rabbitmq_other_client_ports: >-
+    json.ports | dictsort | rejectattr(0, 'match', 'amqp$|clustering|https?($|/prometheus)') | map(attribute=1) | list or none
   rabbitmq_data_dir: json.data_dir | regex_replace('/[^/]*@[^/]*$', '')
   rabbitmq_other_data_dirs: json.ra_dirs | select('match', '/') | reject('match', json.data_dir | regex_escape) | unique | list or none
   rabbitmq_logs: (json.logs + ['output'])[0] | regex_replace('@[^/]*[.]log$', '@*.log')
@@ -206,6 +210,14 @@ lacks:
   membership: a removed node can rejoin only after its data is deleted, and raftfleet deletes only data that it created
   switchover: RabbitMQ has no command that transfers the leadership of its metadata store
   maintenance: RabbitMQ compacts its Raft logs automatically
+
+clients:
+  ports: [amqp]
+  other_ports: rabbitmq_other_client_ports
+  sessions:
+    ask:
+      erlang: {file: scripts/sessions.erl}
+    value: json
 
 logs:
   files: ["{{ rabbitmq_logs }}"]

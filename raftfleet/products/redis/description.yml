@@ -8,6 +8,8 @@ secret_variables: [redis_password, redis_sentinel_password]
 variables:
   # The port of the servers.
   redis_port: 6379
+  # The value of `tls-port`, if the servers also have a plain port. Applications are observed on both.
+  redis_tls_port: 0
   # The servers' password, or empty if none is required.
   redis_password: ""
   # The ACL user, or empty for the default user.
@@ -55,6 +57,7 @@ discovery:
     port: title.rpartition(':')[2] | int if title is defined else plain or config['tls-port'] | int
   files: arguments | select('search', '[.]conf$') | list + text | regex_findall('(?m)^\s*include\s+"?([^"\s]+)')
   redis_port: port
+  redis_tls_port: config['tls-port'] | int or none if plain else none
   tls:
     ports: "['redis'] if not plain else []"
     ca: config['tls-ca-cert-file']
@@ -320,6 +323,7 @@ maintenance:
       failed: "'aof_last_bgrewrite_status is err' if fields.aof_rewrite_in_progress == '0' and fields.aof_last_bgrewrite_status != 'ok' else none"
 
 clients:
+  other_ports: "[redis_tls_port]"
   sessions:                         # the flags S and M mark a replica and a master
     ask: {redis_long: "CLIENT LIST\r\nINFO commandstats\r\nPING"}
     line: >-

@@ -170,6 +170,8 @@ maintenance:
 lacks:
   membership: a removed node can rejoin only after its data is deleted, and raftfleet deletes only data that it created
 
+clients: {ports: [api]}
+
 # The pattern also matches the lines of log_format = "json".
 logs:
   line: '^(?=(?:.*"@timestamp":")?(?P<time>\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[-+][\d:]+)))(?:\S+ \[|\{.*?"@level":")(?P<level>\w+)(?:\] +|",.*?"@message":")(?P<message>.*)'

@@ -7,6 +7,8 @@ secret_variables: [zookeeper_password]
 variables:
   # The port for clients.
   zookeeper_client_port: 2181
+  # The value of `secureClientPort`, if it is set. Applications are observed on both ports.
+  zookeeper_secure_client_port: 0
   # The port on which followers connect to the leader.
   zookeeper_quorum_port: 2888
   # The port for leader elections.
@@ -47,6 +49,7 @@ discovery:
     peer_ports: entry | regex_replace('\[.*?\]', 'IPv6') | regex_search(':(\d+):(\d+)(?:[:;|]|$)', '\1', '\2')
   files: "[arguments | last, myid | default(''), config.dynamicConfigFile | default('')]"
   zookeeper_client_port: (config.clientPort if config.clientPort is defined else entry | regex_search('\d+$')) | int
+  zookeeper_secure_client_port: config.secureClientPort | int or none
   # The client program would read an address with a leading dash as an option.
   zookeeper_client_address: none if config.clientPortAddress is match('0[.]0[.]0[.]0$|::$|-') else config.clientPortAddress
   zookeeper_quorum_port: peer_ports[0] | int
@@ -146,6 +149,8 @@ writes:
 digest:
   reached: {ask: {words: hash}, value: "'0x' ~ (answer | regex_findall('(?m)^(\\w+): ') | last)"}
   read: {ask: {words: hash}, value: "answer | regex_search('(?m)^%x: (\\w+)' % until, '\\1') | first"}
+
+clients: {other_ports: "[zookeeper_secure_client_port]"}
 
 # In 3.8.0, a starting server can have duplicate transactions in its log. Its digests mismatch only while it replays
 # them, so `line` discards the text of those messages.

@@ -38,7 +38,7 @@ from .operations import DescribedMaintenance, DescribedSwitchover
 from .recommendations import evaluate_rules
 from .sections.writes import ClientSection, WritesSection
 from .sessions import counted_rejections, logged_rejections, read_sessions, rejection_kinds
-from .settings import hosts_in, ports_of, settings_of
+from .settings import hosts_in, port_number, ports_of, settings_of
 from .setup import DescribedSetup
 from .status import StatusView
 from .timing import DescribedTimings, seconds_of
@@ -161,9 +161,13 @@ class Described(System):
         return ports_of(self.description, node)
 
     def client_ports(self, node: Node) -> Sequence[int]:
-        """Return the ports that `clients.ports` names, or else the default ones."""
-        names = self.description.clients.ports
-        return [p.number for p in self.ports(node) if p.name in names] or super().client_ports(node)
+        """Return the ports that `clients.ports` names, or the default ones, and `other_ports`."""
+        part, scope = self.description.clients, Scope((settings_of(self.description, node),))
+        named = [port.number for port in self.ports(node) if port.name in part.ports]
+        others = part.other_ports and scope.evaluate(part.other_ports, of_file=True)
+        setting = f"{node.name}: clients.other_ports"
+        numbers = [port_number(number, setting, None) for number in others or () if number]
+        return [*dict.fromkeys([*(named or super().client_ports(node)), *numbers])]
 
     def sessions(self, at: Access, *, timeout: float) -> Sequence[ClientSession] | None:
         """Return the result of `clients.sessions`, or None if the description has no such key."""

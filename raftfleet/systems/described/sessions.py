@@ -82,7 +82,6 @@ def logged_rejections(part: ClientsSection, lines: Iterable[str]) -> Iterator[Re
         for kind, pattern in patterns:
             if match := pattern.search(line):
                 fields = match.groupdict("")
-                yield Rejections(
-                    kind, match[0], 1, fields.get("address", ""), fields.get("login", "")
-                )
+                text = fields.get("error") or match[0]
+                yield Rejections(kind, text, 1, fields.get("address", ""), fields.get("login", ""))
                 break

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from raftfleet.errors import AuthenticationError, SourceError
@@ -70,3 +72,50 @@ def test_the_client_ports() -> None:
     assert ports == {"patroni": [5432], "redis": [6379], "nats": [4222]}
     with pytest.raises(SourceError, match="unknown port 'sql'"):
         described(STORE + "clients: {ports: [sql]}")
+
+
+def test_galera_lists_its_sessions_and_logs_denied_logins() -> None:
+    galera, response = system_named("galera"), "localhost\tmysql\n10.0.0.9:4100\tshop\nweb1:41\tcms"
+    sessions = galera.sessions(saying(node("n1"), response), timeout=1)
+    assert sessions == [ClientSession("10.0.0.9", "shop")]
+    denial = "Access denied for user 'shop'@'10.0.0.9'"
+    lines = [
+        f"2027-01-04 10:00:00 7 [Warning] {denial} (using password: YES)",
+        f"2027-01-04 10:00:00 8 [Warning] {denial} to database 'other'",
+    ]
+    assert [*galera.logged_rejections(lines)] == [
+        Rejections("access", denial, 1, "10.0.0.9", "shop")
+    ]
+
+
+def test_nats_lists_its_sessions_and_logs_denied_logins() -> None:
+    nats, connections = system_named("nats"), [{"cid": 1, "ip": "10.0.0.8"}]
+    connections.append({"cid": 2, "ip": "10.0.0.9", "port": 4100, "authorized_user": "shop"})
+    response = json.dumps({"connections": connections}, indent=2)
+    assert nats.sessions(saying(node("n1"), response), timeout=1) == [
+        ClientSession("10.0.0.8"),
+        ClientSession("10.0.0.9", "shop"),
+    ]
+    denial, prefix = 'authentication error - User "shop"', "[7] 2027/01/04 10:00:00.1 [ERR]"
+    lines = [
+        f"{prefix} 10.0.0.9:4100 - cid:5 - {denial}",
+        f'{prefix} 10.0.0.9:4101 - cid:6 - "v2.9:python3" - {denial}',
+        f'{prefix} 10.0.0.9:4102 - cid:7 - authentication error - Token "secret"',
+    ]
+    assert [*nats.logged_rejections(lines)] == [
+        Rejections("access", denial, 1, "10.0.0.9", "shop")
+    ] * 2
+
+
+@pytest.mark.parametrize(
+    ("system", "variables", "ports"),
+    [
+        ("redis", {}, [6379]),
+        ("redis", {"redis_tls_port": 6380}, [6379, 6380]),
+        ("zookeeper", {"zookeeper_secure_client_port": 2281}, [2181, 2281]),
+        ("rabbitmq", {"rabbitmq_other_client_ports": [5671, 5672]}, [5672, 5671]),
+        ("vault", {}, [8200]),
+    ],
+)
+def test_applications_are_observed_on_every_client_port(system, variables, ports) -> None:
+    assert system_named(system).client_ports(node("n1", **variables)) == ports

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from raftfleet.systems.described.keys import (
     Keys,
+    expression,
     key,
     named,
     nested,
@@ -68,7 +69,8 @@ class _Logged(Keys, heading="`clients.logged`"):
     """Regular expressions for the log lines that report a rejected request.
 
     The matched text is stored and quoted, so it must not include a query or data. The optional
-    named groups `address` and `login` identify the client.
+    named groups `address` and `login` identify the client. If the match has parts that vary, such as
+    a port, the group `error` selects the text.
     """
 
     read_only = key(_error_patterns)
@@ -94,6 +96,8 @@ class ClientsSection(Keys, heading="`clients`"):
                 raise self.section.error("ports", f"names the unknown port {name!r}", hint)
         return names
 
+    other_ports = key(optional(expression))
+    """An expression for the list of further port numbers that applications use, such as a TLS port beside the plain one. 0 is ignored."""
     sessions = key(optional(nested(_Sessions)))
     """How to list a node's connections with their logins."""
     counters = key(optional(nested(_Counters)))
