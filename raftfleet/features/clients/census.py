@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.inspection.node_network import is_ip_address
 from raftfleet.errors import RaftfleetError
+from raftfleet.systems.described.client_writes import ClientWrites
 from raftfleet.systems.protocol import AccessError
 from raftfleet.util.threads import parallel_dict
 from raftfleet.util.waiting import sleep, wait_until
@@ -45,7 +46,7 @@ class Census:
     """Observes the connections to a cluster, from before raftfleet's own clients start.
 
     The hosts of the nodes and of related clusters are never clients. The controller can be one only
-    if raftfleet queries the product from the nodes' hosts.
+    if raftfleet queries the product from the nodes' hosts, and if the product reports rejections.
     """
 
     def __init__(self, run: RunContext, cluster: Cluster, settings: Settings) -> None:
@@ -55,8 +56,13 @@ class Census:
         self._nodes = {node.identity.address for node in cluster.nodes}
         self._related = self._related_hosts()
         self._unlisted: set[str] = set()
+        self._known: set[str] = set()
         system = cluster.system
-        self._controller_is_ours = not system.asked_by_host or bool(system.messaging)
+        self._controller_is_ours = (
+            not (system.asked_by_host and system.rejection_kinds)
+            or bool(system.messaging)
+            or isinstance(system.writes, ClientWrites)
+        )
         ignored = {*filter(is_ip_address, self._nodes)}
         self._controller = controller_addresses(ignored)
         names = self._nodes | self._related | self._own_hosts
@@ -124,7 +130,7 @@ class Census:
         used = {node for address in others for node in others[address]}
         sessions = parallel_dict(self.sessions, used) if used else {}
         shared = self._resolved(self._own_hosts) | self._controllers()
-        clients = []
+        clients, self._known = [], {*others, *related, *shared}
         for address, activities in others.items():
             its = {n: [s for s in listed if s.address == address] for n, listed in sessions.items()}
             kinds = {session.internal for listed in its.values() for session in listed}
@@ -133,11 +139,15 @@ class Census:
                 clients.append(self._client(address, activities, its, began, is_shared=is_shared))
         return ClientsFound(
             clients=tuple(sorted(clients, key=lambda c: (-c.requests, -c.connections, c.address))),
-            leader=self.leader if clients else "",
+            leader=self.leader,
             unknown=self._unknown(),
             detects_rejections=bool(self._cluster.system.rejection_kinds),
             limited=self._settings.limited,
         )
+
+    def late(self) -> list[str]:
+        """Return the addresses that have appeared since `take`, such as that of a rare visitor."""
+        return [address for address in self._others() if address not in self._known]
 
     def _controllers(self) -> set[str]:
         return self._controller | {n.host.login_from for n in self.watcher.nodes.values()}

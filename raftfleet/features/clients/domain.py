@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from .events import Client, ClientsFound, Rejection, RejectionsChecked
 
-__all__ = ["ACCESS", "READ_ONLY", "blamed_clients", "longest_usual_pause"]
+__all__ = ["ACCESS", "READ_ONLY", "blamed_clients", "is_everywhere", "longest_usual_pause"]
 
 READ_ONLY: Final = "read_only"
 ACCESS: Final = "access"
@@ -31,12 +31,14 @@ def blamed_clients(
     if rejection.address:
         named = (client for client in found.clients if client.address == rejection.address)
         return [client for client in named if _is_locked_out(client, rejection, checked)]
-    if _is_everywhere(rejection, checked):
+    if is_everywhere(rejection, checked):
         return []
     present = [c for c in found.clients if checked.requests.get(c.address, {}).get(rejection.node)]
     suspects = checked.suspects.get(rejection.node, ())
     if rejection.kind == READ_ONLY:
         candidates = [client for client in present if not suspects or client.address in suspects]
+        if any(_tries_each_node(client, rejection, checked) for client in candidates):
+            return []
         return [c for c in candidates if _stays_on_follower(c, rejection.node, found, checked)]
     return [
         client
@@ -47,7 +49,7 @@ def blamed_clients(
     ]
 
 
-def _is_everywhere(rejection: Rejection, checked: RejectionsChecked) -> bool:
+def is_everywhere(rejection: Rejection, checked: RejectionsChecked) -> bool:
     """Return whether other nodes reject about as often, as they do for a check of every node."""
     return any(
         other.node != rejection.node
@@ -57,13 +59,19 @@ def _is_everywhere(rejection: Rejection, checked: RejectionsChecked) -> bool:
     )
 
 
+def _tries_each_node(client: Client, rejection: Rejection, checked: RejectionsChecked) -> bool:
+    """Return whether a client that has found the new leader can account for all rejections."""
+    requests = checked.requests[client.address]
+    has_moved = checked.leader not in client.nodes
+    return has_moved and 2 * min(requests.get(checked.leader, 0), requests[rejection.node]) > (
+        rejection.count
+    )
+
+
 def _stays_on_follower(
     client: Client, node: str, found: ClientsFound, checked: RejectionsChecked
 ) -> bool:
-    """Return whether a client of the former leader now sends its requests to the follower ``node``.
-
-    A client that tries one node after another is rejected too, but then reaches the leader.
-    """
+    """Return whether a client of the former leader now mostly uses the follower ``node``."""
     if checked.leader in {"", node} or found.leader not in client.nodes:
         return False
     if node != found.leader and node in client.nodes:

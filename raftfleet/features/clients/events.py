@@ -110,11 +110,13 @@ class ClientsFollowed(Event, frozen=True, kw_only=True, tag="clients.followed"):
         spans: The periods of responses, by the client's address and by node.
         missed: For each client, the nodes without which it was awaited in vain.
         gaps: For each node, the periods in which its connections were not observed.
+        late: The number of other addresses that appeared only after `ClientsFound`.
     """
 
     spans: dict[str, dict[str, tuple[Span, ...]]] = msgspec.field(default_factory=dict)
     missed: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     gaps: dict[str, tuple[tuple[float, float], ...]] = msgspec.field(default_factory=dict)
+    late: int = 0
 
 
 class Rejection(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -13,7 +13,7 @@ from raftfleet.util.waiting import attempts, sleep, wait_until
 from raftfleet.workload.participants import Participant
 
 from .census import BASELINE
-from .domain import ACCESS, blamed_clients, longest_usual_pause
+from .domain import ACCESS, READ_ONLY, blamed_clients, longest_usual_pause
 from .events import ClientsFollowed, ClientsFound, RejectionsChecked, Span
 from .rejections import RejectionCounter
 
@@ -58,9 +58,7 @@ class DrillClients(Participant):
         del undo
         found = self._census.take()
         self._found = self._recorder.record(found)
-        if not found.clients:
-            self._census.watcher.cancel()
-        elif ACCESS in self._control.system.rejection_kinds:
+        if found.clients and ACCESS in self._control.system.rejection_kinds:
             self._baseline.read(self._live())
             if self._baseline.has_denied_access:  # in the past, or all the time?
                 sleep(BASELINE, self._clock, self._stop)
@@ -74,8 +72,8 @@ class DrillClients(Participant):
     def _followed(self) -> list[Client]:
         return [c for c in self._found.clients if c.pause and not (c.shared or c.accepted)]
 
-    def _last_response(self, client: Client, nodes: Collection[str]) -> float:
-        peers = (self._census.watcher.nodes[node].peers.get(client.address) for node in nodes)
+    def _last_response(self, address: str, nodes: Collection[str]) -> float:
+        peers = (self._census.watcher.nodes[node].peers.get(address) for node in nodes)
         return max((peer.last_response for peer in peers if peer), default=-math.inf)
 
     def await_recovery(self, without: str = "") -> str:
@@ -92,7 +90,8 @@ class DrillClients(Participant):
                 client
                 for client in self._followed
                 if without not in self._missed.get(client.address, ())
-                and self._last_response(client, [without]) > self._last_response(client, others)
+                and self._last_response(client.address, [without])
+                > self._last_response(client.address, others)
             ]
 
         for client in self._await(waiting, f"other clients to work without {without}", GRACE):
@@ -114,13 +113,12 @@ class DrillClients(Participant):
 
     def drain(self, *, verify: bool) -> None:
         """Wait for the clients, and record what became of them. raftfleet's own have stopped."""
-        if not self._found.clients:
-            return
-        if verify and self._drill.leaves != "down" and self._control.writes.has_quorum():
-            self._await_silent_clients()
-            if self._found.detects_rejections:
-                self._check_rejections()
-        self._recorder.record(self._summary())
+        if self._found.clients or self._census.late():
+            if verify and self._drill.leaves != "down" and self._control.writes.has_quorum():
+                self._await_silent_clients()
+                if self._found.detects_rejections:
+                    self._check_rejections()
+            self._recorder.record(self._summary())
         self._census.watcher.cancel()
 
     def _await_silent_clients(self) -> None:
@@ -132,10 +130,14 @@ class DrillClients(Participant):
                 client
                 for client in self._followed
                 for pause in [longest_usual_pause(client)]
-                if self._found.t - pause <= self._last_response(client, nodes) < began - pause
+                if self._found.t - pause
+                <= self._last_response(client.address, nodes)
+                < began - pause
             ]
 
-        silence = max((began - self._last_response(c, nodes) for c in waiting()), default=0.0)
+        silence = max(
+            (began - self._last_response(c.address, nodes) for c in waiting()), default=0.0
+        )
         self._await(waiting, "other clients to return", min(max(GRACE, silence), _LONGEST_GRACE))
 
     def _check_rejections(self) -> None:
@@ -154,7 +156,7 @@ class DrillClients(Participant):
                 rejections=counter.rejections(self._baseline),
                 requests=self._requests(before),
                 suspects={node: tuple(sorted(found)) for node, found in suspects.items()},
-                unknown=self._unreadable() or {n: why for n, why in counter.unknown.items() if why},
+                unknown=self._unreadable(counter),
                 move_back=self._move_back(),
             )
 
@@ -179,11 +181,12 @@ class DrillClients(Participant):
         leader, recently = self._census.leader, self._clock.monotonic() - GRACE
         followers = [node for node in self._control.cluster.names if leader not in {"", node}]
         window = BASELINE * counter.has_denied_access_since(self._baseline)
-        for client in self._found.clients:
-            if self._last_response(client, followers) > recently:
-                has_moved = self._last_response(client, [leader]) > recently
-                is_left_behind = self._found.leader in client.nodes and not has_moved
-                # Such a client can read often, but write only every few seconds.
+        of_leader = {c.address: self._found.leader in c.nodes for c in self._found.clients}
+        for address in (*of_leader, *self._census.late()):
+            if self._last_response(address, followers) > recently:
+                has_moved = self._last_response(address, [leader]) > recently
+                # A client that was left behind can read often, but write only every few seconds.
+                is_left_behind = of_leader.get(address, True) and not has_moved
                 window = max(window, GRACE if is_left_behind else BASELINE)
         return window
 
@@ -204,12 +207,23 @@ class DrillClients(Participant):
             return f"run `raftfleet drill switchover -e to={former}`"
         return system.leadership_advice(self._control.cluster.access(former).node)
 
-    def _unreadable(self) -> dict[str, str]:
-        described = self._recorder.cluster_state.cluster
-        if self._control.system.logs_rejections and described and described.log_translation:
+    def _unreadable(self, counter: RejectionCounter) -> dict[str, str]:
+        """Return the nodes whose rejections are unknown, each with the reason."""
+        unknown = {node: reason for node, reason in counter.unknown.items() if reason}
+        described, leader = self._recorder.cluster_state.cluster, self._census.leader
+        if not self._control.system.logs_rejections:
+            return unknown
+        if described and described.log_translation:
             reason = f"its log is not in English (`{described.log_translation}`)"
-            return dict.fromkeys(self._control.cluster.names, reason)
-        return {}
+            return dict.fromkeys(counter.unknown, reason)
+        # Each follower has rejected raftfleet's own writes, which tests that its log is complete.
+        proven = {key.node for key in counter.totals if key.kind == READ_ONLY}
+        silent = [
+            node for node in counter.unknown if leader not in {"", node} and node not in proven
+        ]
+        return (
+            dict.fromkeys(silent, "its log does not show raftfleet's own rejected writes") | unknown
+        )
 
     def _requests(self, before: dict[str, dict[str, int]]) -> dict[str, dict[str, int]]:
         """Return the requests since an earlier result of this method, by address and by node."""
@@ -239,6 +253,7 @@ class DrillClients(Participant):
             },
             missed={address: tuple(nodes) for address, nodes in self._missed.items()},
             gaps={node: periods for node, periods in gaps.items() if periods},
+            late=len(self._census.late()),
         )
 
 

@@ -47,7 +47,7 @@ class RejectionCounter:
         self.totals: Counter[_Key] = Counter()
         self.unknown: dict[str, str] = {}
         self._growth: dict[_Key, tuple[int, int, float]] = {}
-        self._lines: dict[str, set[str]] = {}
+        self._lines: dict[str, set[int]] = {}
 
     def read(self, nodes: Collection[str]) -> None:
         """Read these nodes. The first reading of a node only sets its starting point."""
@@ -80,8 +80,9 @@ class RejectionCounter:
         if self._with_logs:
             # A long log is read without its middle, so only lines that were not seen before count.
             seen = self._lines.setdefault(node, set())
-            lines = {*self._cluster.uncollected_log(node).splitlines()} - seen
-            seen |= lines
+            log = self._cluster.uncollected_log(node).splitlines()
+            lines = [line for line in log if hash(line) not in seen]
+            seen.update(map(hash, lines))
             for entry in system.logged_rejections(lines):
                 key = key_of(entry)
                 counts[key] = counts.get(key, self.totals[key]) + entry.count

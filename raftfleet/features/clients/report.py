@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Annotated, Final, TypedDict
 
 from raftfleet.journal.values import Interval
+from raftfleet.judge.checks.finding import count_of
 from raftfleet.judge.report.feature_report import FeatureReport
 from raftfleet.judge.report.json_values import From, OptionalText, Seconds, to_json
 from raftfleet.judge.report.marks import Lane, Mark, in_rows
@@ -70,6 +71,8 @@ class ClientsReport(FeatureReport):
             for found in result.found
         ]
         parts = [*_groups(result.fates), *[text for text in unseen if text][:1]]
+        if late := max(result.late, default=0):
+            parts.append(f"{count_of(late, 'client')} appeared too late to be followed")
         if result.found:
             yield ResultRow(
                 "clients",

@@ -15,7 +15,7 @@ from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.util.record import Record
 
 from .analysis import ClientFate, Outcome, Timeline
-from .domain import ACCESS, blamed_clients
+from .domain import ACCESS, blamed_clients, is_everywhere
 from .events import Client, ClientsFollowed, ClientsFound, Rejection, RejectionsChecked
 
 if TYPE_CHECKING:
@@ -70,6 +70,7 @@ class ApplicationClients(FeatureResult, frozen=True):
         fates: The outcome of each client in each drill, the busiest first.
         unattributed: The repeated rejections that do not prove that a known client is broken.
         unread: For each node whose rejections could not be read, the reason.
+        late: For each drill, the number of addresses that appeared too late to be followed.
     """
 
     found: tuple[ClientsFound, ...] = ()
@@ -77,13 +78,14 @@ class ApplicationClients(FeatureResult, frozen=True):
     lockouts: tuple[Lockout, ...] = ()
     unattributed: tuple[Rejection, ...] = ()
     unread: tuple[tuple[str, str], ...] = ()
+    late: tuple[int, ...] = ()
 
     @classmethod
     def of(cls, drill: DrillFacts) -> Self:
         """Derive the result from the events of one drill."""
         found = next(iter(drill.of(ClientsFound)), None)
-        if found is None or not found.clients:
-            return cls(tuple(drill.of(ClientsFound)))
+        if found is None:
+            return cls()
         followed = next(iter(drill.of(ClientsFollowed)), None)
         checked = next(iter(drill.of(RejectionsChecked)), None)
         if followed is None:
@@ -103,7 +105,7 @@ class ApplicationClients(FeatureResult, frozen=True):
         }
         fates = (rejected.get(c.address) or timeline.fate(c) for c in found.clients)
         unread = checked.unknown.items() if checked else ()
-        return cls((found,), tuple(fates), lockouts, unattributed, tuple(unread))
+        return cls((found,), tuple(fates), lockouts, unattributed, tuple(unread), (followed.late,))
 
     def in_brief(self) -> Self:
         """Return the result without the list of clients of each census, which `fates` repeats."""
@@ -169,6 +171,7 @@ def _attributed(
             lockouts.append(lockout)
         elif not lockout.clients and rejection.readings > 1:
             is_demoted = rejection.node == found.leader != checked.leader
+            is_demoted &= not is_everywhere(rejection, checked)
             if rejection.is_new if rejection.kind == ACCESS else is_demoted:
                 others.append(rejection)
     return tuple(lockouts), tuple(others)

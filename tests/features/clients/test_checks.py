@@ -179,6 +179,14 @@ def test_a_rejection_is_not_blamed_on_an_agent_or_on_a_reader() -> None:
     assert not message(suspects={"n1": ("192.0.2.99",)})
 
 
+def test_a_reader_is_not_blamed_for_a_client_that_tries_each_node() -> None:
+    requests = {APP: {"n1": 900}, OTHER: {"n1": 300, "n2": 300}}
+    journal = drill(
+        STAYS, client(), client(OTHER), rejections=({},), checked={"requests": requests}
+    )
+    assert findings(journal) == [Severity.WARNING]
+
+
 def test_rejections_of_an_unknown_client_on_the_former_leader_are_a_warning() -> None:
     journal = drill(FOLLOWS, rejections=({},), checked={"requests": {APP: {"n2": 300}}})
     assert findings(journal) == [Severity.WARNING]

@@ -1,0 +1,212 @@
+"""A drill finds and awaits simulated clients on a fake clock, and its journal is then judged."""
+
+from __future__ import annotations
+
+import json
+import threading
+from collections import Counter
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from raftfleet.cluster.related.topology import Topology
+from raftfleet.features.clients import census as census_module
+from raftfleet.features.clients.census import Census
+from raftfleet.features.clients.participant import DrillClients
+from raftfleet.features.clients.result import CHECK, ApplicationClients
+from raftfleet.features.clients.settings import Settings
+from raftfleet.features.clients.sockets import NodeSockets, SocketWatcher
+from raftfleet.journal.values import NodeIdentity
+from raftfleet.judge.verdict import Severity, judge
+from raftfleet.systems.protocol import ClientSession, Rejections
+from raftfleet.testing.journal import Story
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+APP, SENTINEL, CONTROLLER, NODE_HOST = (f"192.0.2.{last}" for last in range(1, 5))
+TICK = 0.25
+
+
+class World:
+    """Three nodes, of which only the leader accepts writes. Each client sends a request per tick.
+
+    A client is a function that returns the nodes that it uses now.
+    """
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, settings: Settings | None = None) -> None:
+        self.story = Story().running().drill("terms-monotonic")
+        self.leader, self.queries = "n1", 0
+        self.readers: dict[str, Callable[[], list[str]]] = {}
+        self.writers: dict[str, Callable[[], list[str]]] = {}
+        self.rejected = Counter[str]()
+        self.watcher = SocketWatcher({}, {}, self.story.clock, ignored=(), names=())
+        self.watcher.nodes = {node: NodeSockets() for node in self.story.nodes}
+        for sockets in self.watcher.nodes.values():
+            host = {"addresses": [NODE_HOST], "login_from": CONTROLLER}
+            sockets.receive(b"host " + json.dumps(host).encode(), self.story.now)
+        monkeypatch.setattr(census_module, "SocketWatcher", lambda *_, **__: self.watcher)
+        monkeypatch.setattr(census_module, "inventory_addresses", lambda _: {"app1": APP})
+        monkeypatch.setattr(census_module, "own_client_hosts", lambda _: set())
+        clock = SimpleNamespace(monotonic=self.story.clock.monotonic, wait=self._wait)
+        system = SimpleNamespace(
+            asked_by_host=True,
+            messaging={},
+            writes=None,
+            switchover=SimpleNamespace(takes_candidate=True),
+            rejection_kinds=("read_only",),
+            logs_rejections=False,
+            client_ports=lambda _: [7000],
+            votes=lambda _: SimpleNamespace(hosts=(SENTINEL,)),
+            sessions=self._sessions,
+            counted_rejections=self._counters,
+        )
+        cluster: Any = SimpleNamespace(
+            system=system,
+            clock=clock,
+            names=self.story.nodes,
+            nodes=[
+                SimpleNamespace(name=name, identity=NodeIdentity(name, name, name, name))
+                for name in self.story.nodes
+            ],
+            process=lambda _: SimpleNamespace(shell=None),
+            access=lambda name: name,
+            settings=SimpleNamespace(wait_timeout=60.0),
+        )
+        stop, recorder = threading.Event(), self.story.recorder
+        run: Any = SimpleNamespace(
+            fleet=None,
+            clock=clock,
+            recorder=recorder,
+            signals=SimpleNamespace(stop=stop),
+            related=SimpleNamespace(topology=lambda: Topology(()), selected_name="raft"),
+        )
+        control: Any = SimpleNamespace(
+            cluster=cluster,
+            system=system,
+            recorder=recorder,
+            writes=SimpleNamespace(has_quorum=lambda: True),
+            waits=SimpleNamespace(raise_if_interrupted=lambda: None),
+        )
+        drill: Any = SimpleNamespace(leaves="up")
+        census = Census(run, cluster, settings or Settings())
+        self.participant = DrillClients(census, control, drill, stop)
+        self.waited = 0.0
+
+    def _sessions(self, _node: str, **_: float) -> list[ClientSession]:
+        self.queries += 1
+        return [ClientSession(SENTINEL, internal=True), ClientSession(APP, "shop")]
+
+    def _counters(self, node: str, **_: float) -> list[Rejections]:
+        self.queries += 1
+        return [Rejections("read_only", "READONLY", self.rejected[node])]
+
+    def _wait(self, _condition: object, seconds: float) -> None:
+        self.waited += max(seconds, TICK)
+        self.let(seconds)
+
+    def let(self, seconds: float) -> None:
+        for _ in range(max(1, round(seconds / TICK))):
+            now = self.story.let(TICK).now
+            for node, sockets in self.watcher.nodes.items():
+                clients = (self.readers | self.writers) if node in self.story.up else {}
+                peers = {address: [1, 1, now] for address in clients if node in clients[address]()}
+                self.rejected[node] += len(peers.keys() & self.writers) * (node != self.leader)
+                sample = {"since": now - TICK, "now": now, "listens": True, "peers": peers}
+                sockets.receive(b"sample " + json.dumps(sample).encode(), now)
+
+    def crash(self, after_census: Callable[[], object] = lambda: None) -> Any:
+        """Run the drill `crash`, and return its judgement."""
+        self.let(1)
+        with self.participant.observing(lambda: None):
+            after_census()
+            self.story.stop("n1", "KILL", took=0.01, status=None, lines=())
+            self.let(4)
+            self.leader = "n2"
+            self.story.elect("n2", term=2)
+            self.participant.await_recovery("n1")
+            self.story.start("n1").elect("n2", term=2)
+            self.let(12)
+            self.participant.drain(verify=True)
+        return judge(self.story.end().journal()).drills[0]
+
+
+def outcomes(drill: Any) -> dict[str, str]:
+    return {f.client.label: f.outcome for f in drill.features[ApplicationClients].fates}
+
+
+def severities(drill: Any) -> list[Severity]:
+    return [finding.severity for finding in drill.findings if finding.check == CHECK]
+
+
+@pytest.fixture(name="world")
+def new_world(monkeypatch: pytest.MonkeyPatch) -> World:
+    return World(monkeypatch)
+
+
+def test_a_drill_without_other_clients_waits_for_nothing_and_sends_no_query(world: World) -> None:
+    world.writers[NODE_HOST] = lambda: ["n1", "n2", "n3"]
+    drill = world.crash(lambda: world.writers.update({CONTROLLER: lambda: ["n1", "n2", "n3"]}))
+    assert (outcomes(drill), severities(drill), world.waited, world.queries) == ({}, [], 0, 0)
+
+
+def test_a_sentinel_is_no_client(world: World) -> None:
+    world.readers[SENTINEL] = lambda: ["n1", "n2", "n3"]
+    assert (outcomes(world.crash()), world.waited) == ({}, 0)
+
+
+def test_a_client_that_follows_the_leader_is_served_again(world: World) -> None:
+    world.writers[APP] = lambda: [world.leader]
+    (fate,) = world.crash().features[ApplicationClients].fates
+    assert fate.client.description == "app1 as shop on n1"
+    assert fate.outage.lo <= 4.05 <= fate.outage.hi < 4.5
+    assert world.waited < 3
+
+
+def test_a_pinned_writer_fails_at_the_recovery_timeout(world: World) -> None:
+    world.writers[APP] = lambda: ["n1"]
+    world.readers["192.0.2.9"] = lambda: ["n1", "n2", "n3"]
+    drill = world.crash()
+    (violation,) = drill.of(Severity.VIOLATION)
+    assert "app1 worked before the fault, but n1 still rejected it 60 s after" in violation.message
+    assert "`raftfleet drill switchover -e to=n1`" in violation.hint
+
+
+def test_a_writer_that_moves_before_the_recovery_timeout_passes(world: World) -> None:
+    moves_at = world.story.now + 75
+    world.writers[APP] = lambda: ["n1" if world.story.now < moves_at else "n2"]
+    drill = world.crash()
+    assert (outcomes(drill), severities(drill)) == ({"app1": "served again"}, [])
+    assert drill.features[ApplicationClients].outage.lo > 70
+
+
+def test_a_pinned_reader_is_a_warning(world: World) -> None:
+    world.readers[APP] = lambda: ["n1"]
+    drill = world.crash()
+    assert (outcomes(drill), severities(drill)) == ({"app1": "pinned"}, [Severity.WARNING])
+
+
+def test_a_health_check_that_writes_to_every_node_is_no_finding(world: World) -> None:
+    world.writers[APP] = lambda: ["n1", "n2", "n3"]
+    assert severities(world.crash()) == []
+    assert world.waited < 7
+
+
+def test_a_job_that_ends_is_not_seen_again(world: World) -> None:
+    world.writers[APP] = lambda: ["n1"] * (world.leader == "n1")
+    drill = world.crash()
+    assert (outcomes(drill), severities(drill)) == ({"app1": "not seen again"}, [])
+
+
+def test_a_rejected_client_that_appears_late_is_a_warning(world: World) -> None:
+    drill = world.crash(lambda: world.writers.update({APP: lambda: ["n1"]}))
+    assert (outcomes(drill), severities(drill)) == ({}, [Severity.WARNING])
+
+
+@pytest.mark.parametrize("client", ["app1", APP, "192.0.2.0/24"])
+def test_an_accepted_client_is_not_awaited(monkeypatch: pytest.MonkeyPatch, client: str) -> None:
+    world = World(monkeypatch, Settings(accepted={client: "OPS-1"}))
+    world.writers[APP] = lambda: ["n1"]
+    assert severities(world.crash()) == [Severity.NOTE]
+    assert world.waited < 15
