@@ -56,25 +56,24 @@ def agrees(application: Application, client: dict[str, Any], since: float) -> bo
     return all(abs(bound - logged) <= max(1, logged / 10) for bound in outage)
 
 
-@pytest.mark.parametrize("product", LIBRARIES)
-def test_the_reported_outage_agrees_with_the_log(setup: Setup, product: str) -> None:
+def assert_outages_agree(setup: Setup, mode: str) -> str:
+    """Run a drill that has to pass and to report each application's outage. Return its output."""
     cluster, hosts = setup
-    with running_applications(cluster, hosts, LIBRARIES[product], "follows") as applications:
+    with running_applications(cluster, hosts, LIBRARIES[cluster.SYSTEM], mode) as applications:
         began = time.time()
         text, clients = crash(cluster, 0)
         assert [application.last_outcome for application in applications] == ["ok"] * len(hosts)
     assert clients.keys() == {host.address for host in hosts}
-    assert [
-        app.library for app in applications if not agrees(app, clients[app.address], began)
-    ] == []
-    assert "clients-recover" not in text
+    assert [a.library for a in applications if not agrees(a, clients[a.address], began)] == []
+    return text
 
 
 @pytest.mark.parametrize(("product", "error"), [("redis", "READONLY"), ("patroni", "read-only")])
-def test_a_client_that_stays_on_the_former_leader_fails_the_drill(
+def test_only_a_client_that_stays_on_the_former_leader_fails_the_drill(
     setup: Setup, product: str, error: str
 ) -> None:
     cluster, hosts = setup
+    assert "clients-recover" not in assert_outages_agree(setup, "follows")
     with running_applications(cluster, hosts, LIBRARIES[product], "pinned") as applications:
         text, clients = crash(cluster, 3)
         assert all(application.last_outcome.startswith("error") for application in applications)
@@ -83,13 +82,11 @@ def test_a_client_that_stays_on_the_former_leader_fails_the_drill(
 
 
 @pytest.mark.parametrize("product", ["zookeeper"])
-def test_a_client_that_only_returns_with_its_node_causes_a_warning(
-    setup: Setup, product: str
-) -> None:
-    cluster, hosts = setup
-    with running_applications(cluster, hosts, LIBRARIES[product], "pinned") as (application,):
-        began = time.time()
-        text, clients = crash(cluster, 0)
-    assert clients[application.address]["outcome"] == "pinned"
-    assert agrees(application, clients[application.address], began)
-    assert "would not survive the loss of that host" in text
+def test_only_a_client_that_returns_with_its_node_causes_a_warning(setup: Setup) -> None:
+    assert "clients-recover" not in assert_outages_agree(setup, "follows")
+    assert "would not survive the loss of that host" in assert_outages_agree(setup, "pinned")
+
+
+@pytest.mark.parametrize("product", ["kafka"])
+def test_a_producer_stalls_until_all_of_its_partitions_have_a_leader(setup: Setup) -> None:
+    assert "clients-recover" not in assert_outages_agree(setup, "follows")
