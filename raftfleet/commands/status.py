@@ -72,7 +72,7 @@ def look_at_cluster(session: Session) -> ClusterStatus:
     if len(down) == len(names):
         notes.append("no node is up: start them with `raftfleet up`")
     else:
-        notes += _failover_notes(control, is_complete=not diagnoses, agrees=not trouble)
+        notes += _failover_notes(control, diagnoses, agrees=not trouble)
         notes += _arbitrators(control)
     notes += [
         *_advice_for_unready_nodes(control),
@@ -90,25 +90,29 @@ def look_at_cluster(session: Session) -> ClusterStatus:
 def _diagnose_nodes(control: Control, unreachable: Collection[str]) -> tuple[Diagnosis, ...]:
     """Return why nodes on reachable hosts deny access, or return no status."""
     accesses = {name: at for name, at in control.accesses().items() if name not in unreachable}
-    denied = denials(control.system, accesses, writes=False)
+    # The object that has a product's leader can only be looked up with the login of the writes.
+    denied = denials(control.system, accesses, writes=control.system.setup is not None)
     explained = {*unreachable, *(node for diagnosis in denied for node in diagnosis.messages)}
     unknown = control.recorder.cluster_state.nodes_in_state(ProcessState.UNKNOWN)
     errors = status_errors(control.cluster, [name for name in unknown if name not in explained])
     return (*denied, *diagnose_statuses(control.cluster, errors))
 
 
-def _failover_notes(control: Control, *, is_complete: bool, agrees: bool) -> Iterator[str]:
+def _failover_notes(
+    control: Control, diagnoses: Collection[Diagnosis], *, agrees: bool
+) -> Iterator[str]:
     """Yield why the cluster has no leader, or could not elect another.
 
-    A node that could not be read can be the leader or its successor. Unless the observation
-    ``is_complete``, only the nodes' own reports are repeated.
+    A node that could not be read can be the leader or its successor. Only the reports of the other
+    nodes are repeated in that case.
     """
     state, setup = control.recorder.cluster_state, control.system.setup
-    if is_complete:
+    unread = {node for diagnosis in diagnoses for node in diagnosis.messages}
+    if not unread:
         yield from failover_obstacles(state)
         if setup and not agrees and is_setup_missing(control.cluster):
             yield f"there is no leader, because {setup.name} does not exist: each drill creates it"
-    elif why := no_failover(state):
+    elif not unread.issuperset(state.live()) and (why := no_failover(state)):
         yield f"the nodes that could be read would not fail over: {why}"
 
 

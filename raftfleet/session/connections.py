@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import field
 
-from raftfleet.errors import RaftfleetError, UnreachableError
+from raftfleet.errors import AuthenticationError, HostKeyError, RaftfleetError, UnreachableError
 from raftfleet.journal.events import HostConnected, HostLost
 from raftfleet.transport import (
     Command,
@@ -25,6 +25,7 @@ from raftfleet.transport import (
     resolve,
 )
 from raftfleet.util.clock import Deadline
+from raftfleet.util.reasons import Reason
 from raftfleet.util.record import Record
 from raftfleet.util.threads import parallel_map
 
@@ -118,11 +119,19 @@ class Connections:
         try:
             if transport not in self._connected:
                 if attempts.count != before and attempts.error is not None:
-                    raise type(attempts.error)(attempts.error.message, hint=attempts.error.hint)
+                    raise type(attempts.error)(attempts.error.as_reason(), hint=attempts.error.hint)
                 self._attempt(transport, options, deadline, attempts)
         finally:
             attempts.lock.release()
         return transport
+
+    def rejected_logins(self) -> dict[str, UnreachableError]:
+        """Return the errors of the hosts whose latest login has failed in a way that no retry changes."""
+        with self._lock:
+            errors = {name: attempts.error for name, attempts in self._attempts.items()}
+        return {
+            n: e for n, e in errors.items() if isinstance(e, AuthenticationError | HostKeyError)
+        }
 
     def _attempt(
         self,
@@ -266,4 +275,4 @@ def _with_address(error: UnreachableError, host: Host) -> UnreachableError:
     address = str(host.variables.get("ansible_host", host.name))
     if address in error.message:
         return error
-    return type(error)(f"{error.message} ({address})", hint=error.hint)
+    return type(error)(Reason(f"{error.message} ({address})", *error.causes), hint=error.hint)

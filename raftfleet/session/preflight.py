@@ -11,6 +11,7 @@ from raftfleet.drills.preflight.privileges import (
     unsupported_faults,
 )
 from raftfleet.errors import TaskError
+from raftfleet.journal.diagnosis import as_error, diagnoses_of
 from raftfleet.project.playbook_kinds import acts_on_cluster, begins_with_drill, is_drill
 from raftfleet.util.messages import warn
 
@@ -19,11 +20,12 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control, MissingPrivilege
     from raftfleet.cluster.inspection.watchdogs import Watchdog
-    from raftfleet.errors import RaftfleetError
+    from raftfleet.errors import RaftfleetError, UnreachableError
     from raftfleet.journal import ClusterState
     from raftfleet.playbook import Playbook
     from raftfleet.project.fleet import Fleet
 
+    from .connections import Connections
     from .feature_run import FeatureRuns
 
 __all__ = ["Preflight"]
@@ -33,25 +35,53 @@ class Preflight:
     """Checks whether playbooks can run. ``control`` connects to the hosts, so it is called late."""
 
     def __init__(
-        self, fleet: Fleet, control: Callable[[], Control], features: Callable[[], FeatureRuns]
+        self,
+        fleet: Fleet,
+        control: Callable[[], Control],
+        features: Callable[[], FeatureRuns],
+        connections: Connections,
     ) -> None:
         self._fleet, self._control, self._features = fleet, control, features
+        self._connections = connections
         self.watchdogs: Mapping[str, Watchdog] = {}
         self.has_unsupported_faults = False
 
     def require_privileges(self, playbooks: Sequence[Playbook]) -> None:
         """Raise `TaskError` if the login user is missing a privilege, other than to read logs."""
+        if self._rejected_logins(playbooks):
+            return  # `check_faults` reports them
         if missing := [p for p in self.privileges_missing_for(playbooks) if p.use != "read"]:
             raise TaskError("\n".join(map(str, missing)), hint=missing[0].hint)
 
     def check_faults(self, playbooks: Sequence[Playbook]) -> None:
-        """Warn about unsupported faults and watchdogs, and then call `check_failover`."""
+        """Warn about unsupported faults and watchdogs, and then call `check_failover`.
+
+        A rejected SSH login is raised first. Each further check would repeat it, until the host's
+        intrusion prevention blocks the controller.
+        """
+        if errors := self._rejected_logins(playbooks):
+            raise as_error(diagnoses_of(errors), type(next(iter(errors.values()))))
         unsupported = self.unsupported_faults(playbooks)
         self.has_unsupported_faults = bool(unsupported)
         for why in [*by_reason(unsupported), *self.check_watchdogs(playbooks)]:
             warn(why)
         if not begins_with_drill(playbooks) or self._is_observable():
-            self.check_failover(playbooks)
+            try:
+                self.check_failover(playbooks)
+            except TaskError:  # a node that denies access only seems to be unable to fail over
+                self._check_access()
+                raise
+
+    def _rejected_logins(self, playbooks: Sequence[Playbook]) -> dict[str, UnreachableError]:
+        if not (begins_with_drill(playbooks) and self._fleet.hosts):
+            return {}
+        nodes, errors = self._control().cluster.names, self._connections.rejected_logins()
+        return {name: errors[name] for name in nodes if name in errors}
+
+    def _check_access(self) -> None:
+        from raftfleet.cluster import check_access  # noqa: PLC0415 - only for a cluster
+
+        check_access(self._control(), writes=False)
 
     def _is_observable(self) -> bool:
         from raftfleet.drills.preflight.before_drill import is_observable  # noqa: PLC0415 - only for drills

@@ -376,7 +376,7 @@ class Session:
     @cached_property
     def preflight(self) -> Preflight:
         """The checks of the hosts and the cluster that precede the playbooks."""
-        return Preflight(self.fleet, self.control, lambda: self.features)
+        return Preflight(self.fleet, self.control, lambda: self.features, self.connections)
 
     @property
     def watchdogs(self) -> Mapping[str, Watchdog]:

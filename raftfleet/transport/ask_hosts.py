@@ -70,7 +70,7 @@ class UnreachableTransport(WrappedTransport):
 
     def _using(self, use: TransportCall) -> AbstractContextManager[None]:
         del use
-        raise type(self._error)(self._error.message, hint=self._error.hint)
+        raise type(self._error)(self._error.as_reason(), hint=self._error.hint)
 
 
 class _ParallelQuery(Generic[T]):

@@ -140,8 +140,6 @@ def _missing_options(name: str, arguments: str, argv: Sequence[str]) -> list[str
     names = [*(() if has_inventory else SELECTION[:-1]), *(() if has_cluster else SELECTION[-1:])]
     options = [option for each in (names, CONNECTION, PASSWORDS) for option in _options(argv, each)]
     for option in _options(argv, VARIABLES):
-        if not option[1].startswith(("@", "ansible_", "api_", "raft_")):
-            continue
         is_parameter = (_PARAMETER if name == "drill" else _TARGET).fullmatch(option[1])
         if not (is_parameter or ("--cluster" in arguments and option[1].startswith("raft_group="))):
             options.append(option)

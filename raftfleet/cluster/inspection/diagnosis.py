@@ -77,7 +77,7 @@ def tls_mismatch(
 
 
 def status_hint(system: System, node: Node) -> str:
-    """Return the address, ports and variables of a node's API, and the product's own advice."""
+    """Return the product's own advice, and the address, ports and variables of a node's API."""
     ports = [port for port in system.ports(node) if not port.beside]
     if not ports:
         return system.access_hint
@@ -94,7 +94,7 @@ def status_hint(system: System, node: Node) -> str:
     listed = ", ".join(f"{port.name} {port.number}" for port in ports)
     names = ", ".join(f"`{name}`" for name in (*variables, "api_address", "api_via"))
     check = f"raftfleet expects {node.name} at {address} (ports: {listed}). If that is wrong, check {names} and `api_scheme`"
-    return f"{check}. {system.access_hint}" if system.access_hint else check
+    return f"{system.access_hint}. {check}" if system.access_hint else check
 
 
 def _is_port_closed(error: AccessError) -> bool:

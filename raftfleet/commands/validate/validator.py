@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from contextlib import closing
 from typing import TYPE_CHECKING
 
 import msgspec
 
 from raftfleet.commands.single_points import single_points
+from raftfleet.domain.drill_names import listed_name
 from raftfleet.drills.preflight.disk_space import check_free_space
 from raftfleet.errors import UsageError
 from raftfleet.journal import make_run_folder, set_latest
@@ -21,6 +23,7 @@ from raftfleet.session.ctrl_c import signals_as_ctrl_c
 from raftfleet.util.clock import SystemClock
 from raftfleet.util.messages import warn
 from raftfleet.util.record import Record
+from raftfleet.util.suggestions import CONNECTION, PASSWORDS, given_options
 
 from .baseline import read_baseline
 from .record import Validation, blocker, resume_validation, write_validation
@@ -191,7 +194,7 @@ class Validator:
     def _drill_command(self, cluster: str, drill: SuiteDrill) -> tuple[str, ...]:
         """Return the `raftfleet drill` command line that repeats one drill of the validation."""
         options = self._options
-        name = str(drill.path) if str(drill.path) in self._request.only else drill.name
+        name = str(drill.path) if str(drill.path) in self._request.only else listed_name(drill.name)
         words = ["raftfleet", "drill", name, "--cluster", cluster]
         words += [word for path in options.inventories for word in ("-i", str(path))]
         for key, value in drill.step(options.extra_vars).extra_vars.items():
@@ -200,7 +203,7 @@ class Validator:
         words += [word for variables in self._request.extra_vars for word in ("-e", variables)]
         for key, limit in options.limits.items():
             words += [f"--{key.replace('_', '-')}", limit.argument]
-        return tuple(words)
+        return (*words, *given_options(sys.argv, (*CONNECTION, *PASSWORDS)))
 
 
 def _selected_clusters(options: RunOptions) -> tuple[InventoryCluster, ...]:

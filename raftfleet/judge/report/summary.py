@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -17,7 +16,7 @@ from raftfleet.judge.verdict.drill_outcomes import offered_entries
 from raftfleet.shipped import shipped
 from raftfleet.util.reasons import Cause
 from raftfleet.util.redaction import one_line
-from raftfleet.util.suggestions import program, run_argument, runnable
+from raftfleet.util.suggestions import program, run_argument, runnable, shell_words
 
 from .feature_report import feature_reports, time_origin
 from .finding_labels import check_tag
@@ -90,7 +89,7 @@ def show_judgement(
     if judgement.drills:
         out.line(f"measured {scope_text(judgement.features.scope)}")
         if summary.argv:
-            out.line(f"command: {program()} {one_line(shlex.join(summary.argv[1:]))}")
+            out.line(f"command: {program()} {one_line(' '.join(shell_words(summary.argv[1:])))}")
     show_closing(out, journal, folder)
 
 

@@ -39,9 +39,9 @@ class DeniedError(AuthenticationError):
 
 def excerpt(response: str, position: int = 0) -> str:
     """Return the beginning of a response, or the line at ``position`` if it follows a long greeting."""
-    if position > _MAX_SHOWN // 2:
-        before, after = _LINE_BREAK.split(response[:position]), response[position:]
-        response = (
-            before[-1][-_MAX_SHOWN // 2 :] + _LINE_BREAK.split(after)[0] if before[1:] else response
-        )
-    return " ".join(response.split())[:_MAX_SHOWN]
+    *earlier, start = _LINE_BREAK.split(response[:position])
+    if earlier and position > _MAX_SHOWN // 2:
+        line = start + _LINE_BREAK.split(response[position:])[0]
+        response = line.replace("\\'", "'")
+    text = " ".join(response.split())
+    return text if len(text) <= _MAX_SHOWN else f"{text[:_MAX_SHOWN]}..."

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import time
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Final
@@ -15,6 +14,7 @@ from raftfleet.judge.report.many_failovers import describe_dynamic
 from raftfleet.judge.report.table_cells import wide_table_cells
 from raftfleet.judge.report.verdict_lines import headline, result_rows
 from raftfleet.judge.verdict import Severity, cause_first
+from raftfleet.util.suggestions import shell_words
 
 from .exceeded_limits import exceeded_limits
 from .failover_rows import failover_rows
@@ -114,7 +114,7 @@ def _claim_cells(claim: Claim) -> tuple[str, str, str]:
 
 def _command(argv: Sequence[str]) -> str:
     """Return the command line that repeats a run, or "" if the journal did not record it."""
-    return shlex.join([PurePath(argv[0]).name, *argv[1:]]) if argv else ""
+    return " ".join(shell_words([PurePath(argv[0]).name, *argv[1:]])) if argv else ""
 
 
 def _logs(journal: Journal) -> dict[str, list[str]]:
