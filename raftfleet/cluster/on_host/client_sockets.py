@@ -25,6 +25,7 @@ import socket
 import struct
 import sys
 import time
+from pathlib import Path
 from typing import Any
 
 BOOT_CLOCK = 7
@@ -101,6 +102,18 @@ def own_addresses() -> list[str]:
         if size in (4, 16):
             addresses.append(address_text(data[start + 16], data[at : at + size]))
     return addresses
+
+
+def login_address() -> str:
+    """Return the address of the SSH client, or "". sudo removes it, but an ancestor still has it."""
+    pid = os.getpid()
+    with contextlib.suppress(OSError):
+        while pid > 1:
+            for variable in Path(f"/proc/{pid}/environ").read_bytes().split(b"\0"):
+                if variable.startswith(b"SSH_CLIENT="):
+                    return variable.partition(b"=")[2].partition(b" ")[0].decode()
+            pid = int(Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[1])
+    return ""
 
 
 def resolve(name: str) -> list[str]:
@@ -216,7 +229,7 @@ def main() -> None:
     sampler = Sampler(request["ports"], request["ignored"])
     host = {
         "addresses": own_addresses(),
-        "login_from": os.environ.get("SSH_CLIENT", "").partition(" ")[0],
+        "login_from": login_address(),
         "resolved": {name: resolve(name) for name in request["names"]},
     }
     report("host", json.dumps(host))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.inspection.node_network import is_ip_address
@@ -14,7 +15,7 @@ from raftfleet.util.waiting import sleep, wait_until
 
 from .domain import READ_ONLY
 from .events import Client, ClientsFound
-from .settings import controller_addresses, inventory_addresses, own_client_hosts
+from .settings import address_of, controller_addresses, inventory_names, own_client_hosts
 from .sockets import SocketWatcher
 
 if TYPE_CHECKING:
@@ -38,7 +39,7 @@ _QUERY: Final = 3.0
 _MOST_SESSIONS: Final = 2000
 """A node with more connections is not asked to list them, because that can stall it."""
 _MOST_NAMES: Final = 20
-"""The inventory's host names that the nodes resolve. A larger inventory would delay the first sample."""
+"""The names of coordinators and proxies that the nodes resolve. More would delay the first sample."""
 _REPEATED: Final = 0.5
 
 
@@ -51,7 +52,6 @@ class Census:
 
     def __init__(self, run: RunContext, cluster: Cluster, settings: Settings) -> None:
         self._run, self._cluster, self._settings = run, cluster, settings
-        self._inventory = inventory_addresses(run.fleet)
         self._own_hosts = self._addresses_of(own_client_hosts(run.fleet))
         self._nodes = {node.identity.address for node in cluster.nodes}
         self._related = self._related_hosts()
@@ -65,7 +65,7 @@ class Census:
         )
         ignored = {*filter(is_ip_address, self._nodes)}
         self._controller = controller_addresses(ignored)
-        names = self._nodes | self._related | self._own_hosts
+        names = (self._related | self._own_hosts) - self._nodes
         names = {name for name in names if name and not is_ip_address(name)}
         self.watcher = SocketWatcher(
             {name: cluster.process(name).shell for name in cluster.names},
@@ -76,7 +76,7 @@ class Census:
         )
 
     def _addresses_of(self, hosts: Iterable[str]) -> set[str]:
-        return {self._inventory.get(host, host) for host in hosts}
+        return {address_of(self._run.fleet, host) for host in hosts}
 
     def _related_hosts(self) -> set[str]:
         """Return the addresses of the coordinators, and of the clusters that this one coordinates."""
@@ -150,7 +150,16 @@ class Census:
         return [address for address in self._others() if address not in self._known]
 
     def _controllers(self) -> set[str]:
-        return self._controller | {n.host.login_from for n in self.watcher.nodes.values()}
+        """Return the controller's addresses. Behind NAT, only the hosts know one of them."""
+        hosts = [sockets.host for sockets in self.watcher.nodes.values()]
+        direct = controller_addresses({ip for host in hosts for ip in host.addresses})
+        return self._controller | direct | {host.login_from for host in hosts}
+
+    @cached_property
+    def _names(self) -> dict[str, str]:
+        return dict.fromkeys(self._controllers(), "the controller") | inventory_names(
+            self._run.fleet
+        )
 
     def _others(self) -> dict[str, dict[str, Activity]]:
         """Return the traffic of the addresses that belong neither to the nodes nor to raftfleet."""
@@ -190,10 +199,7 @@ class Census:
             node: [span for span in activity.spans if span.last >= began - BASELINE]
             for node, activity in activities.items()
         }
-        names = (
-            name for name, host in self._inventory.items() if address in self._resolved([host])
-        )
-        name = next(names, "the controller" * (address in self._controllers()))
+        name = self._names.get(address, "")
         logins = {
             node: tuple(sorted({s.login for s in listed if s.login and not s.internal}))
             for node, listed in sessions.items()

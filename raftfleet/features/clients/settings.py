@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 import socket
+from concurrent.futures import wait
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -17,6 +18,7 @@ from raftfleet.project.cluster_variables import (
 )
 from raftfleet.util.messages import warn_once
 from raftfleet.util.record import Record
+from raftfleet.util.threads import parallel_map, submit
 
 if TYPE_CHECKING:
     import datetime as dt
@@ -26,13 +28,17 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Settings",
+    "address_of",
     "controller_addresses",
-    "inventory_addresses",
+    "inventory_names",
     "own_client_hosts",
     "read_settings",
 ]
 
 _ACCEPTED: Final = AcceptanceList("raft_accepted_clients", "client", ())
+_MOST_LOOKUPS: Final = 500
+_PARALLEL: Final = 16
+_LOOKUP_TIMEOUT: Final = 2.0
 
 
 class Settings(Record, frozen=True):
@@ -75,13 +81,28 @@ def read_settings(fleet: Fleet, today: dt.date) -> Settings:
     )
 
 
-def inventory_addresses(fleet: Fleet) -> dict[str, str]:
-    """Return the SSH address of each inventory host. It can be a host name."""
-    addresses = {}
-    for name in fleet.inventory.hosts:
-        with suppress(RaftfleetError, KeyError):  # an unrelated host can have invalid variables
-            addresses[name] = identity_of(name, fleet.location(name), name).address
-    return addresses
+def address_of(fleet: Fleet, host: str) -> str:
+    """Return the SSH address of an inventory host, which can be a name. Other hosts are unchanged."""
+    with suppress(RaftfleetError, KeyError):  # an unrelated host can have invalid variables
+        return identity_of(host, fleet.location(host), host).address
+    return host
+
+
+def inventory_names(fleet: Fleet) -> dict[str, str]:
+    """Return the inventory's host names by IP address, except those that do not resolve in time."""
+    addresses = {host: address_of(fleet, host) for host in fleet.inventory.hosts}
+    names = {address: host for host, address in reversed(addresses.items())}
+    unresolved = [address for address in names if not is_ip_address(address)][:_MOST_LOOKUPS]
+
+    def resolve(address: str) -> None:
+        with suppress(OSError, UnicodeError):
+            for *_, (ip, *_) in socket.getaddrinfo(address, None):
+                names.setdefault(str(ip), names[address])
+
+    if unresolved:
+        lookups = submit("host names", lambda: parallel_map(resolve, unresolved, limit=_PARALLEL))
+        wait([lookups], _LOOKUP_TIMEOUT)
+    return names.copy()
 
 
 def own_client_hosts(fleet: Fleet) -> set[str]:
@@ -97,7 +118,8 @@ def _hosts_of(entry: Mapping[str, object]) -> Iterator[str]:
     yield from (str(entry[key]) for key in ("via", "host") if entry.get(key))
     address = entry.get("address") or ""
     for server in address if isinstance(address, list) else str(address).split(","):
-        yield (str(server).rpartition(":")[0] or str(server)).strip("[] ")
+        if server:
+            yield (str(server).rpartition(":")[0] or str(server)).strip("[] ")
 
 
 def controller_addresses(nodes: set[str]) -> set[str]:

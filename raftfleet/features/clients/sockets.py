@@ -179,8 +179,8 @@ class SocketWatcher:
                 sockets.fail("its host is unreachable")
             else:
                 sockets.fail("its host did not report its connections")
-                if sockets.problem:
-                    return  # another attempt would have the same result
+            if sockets.problem:
+                return  # it has never worked, and repeated logins can get the controller banned
             self._background.sleep(_RETRY_AFTER)
 
     def _read(self, sockets: NodeSockets, stream: Stream) -> None:

@@ -47,7 +47,8 @@ class World:
             host = {"addresses": [NODE_HOST], "login_from": CONTROLLER}
             sockets.receive(b"host " + json.dumps(host).encode(), self.story.now)
         monkeypatch.setattr(census_module, "SocketWatcher", lambda *_, **__: self.watcher)
-        monkeypatch.setattr(census_module, "inventory_addresses", lambda _: {"app1": APP})
+        monkeypatch.setattr(census_module, "inventory_names", lambda _: {APP: "app1"})
+        monkeypatch.setattr(census_module, "controller_addresses", lambda _: set())
         monkeypatch.setattr(census_module, "own_client_hosts", lambda _: set())
         clock = SimpleNamespace(monotonic=self.story.clock.monotonic, wait=self._wait)
         system = SimpleNamespace(

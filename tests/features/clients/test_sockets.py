@@ -12,7 +12,7 @@ from raftfleet.cluster.api.helper_session import program_for_hosts
 from raftfleet.features.clients.sockets import NodeSockets
 
 SCENARIO = """
-import contextlib, encodings.idna, json, os, struct, socket, subprocess, sys
+import contextlib, encodings.idna, json, os, pathlib, struct, socket, subprocess, sys
 for last in range(1, 7):
     subprocess.run(["ip", "address", "add", f"192.0.2.{last}", "dev", "lo"], check=True)
 subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
