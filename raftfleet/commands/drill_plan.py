@@ -57,11 +57,11 @@ def make_plan(
             view, codes = inspect_cluster(session, say)
             for label, text in session.features.observations().items():
                 say(f"{label}: {text}")
+    no_failover = None
     try:
         seen = session.preflight.check_failover(playbooks)
     except TaskError as error:
-        say(f"blocker: {error}")
-        codes.append(ExitCode.TASK_FAILED)
+        no_failover = error
     if not rehearse:
         if seen and all(session.control().view.leaders.values()):
             view = session.control().view
@@ -70,8 +70,11 @@ def make_plan(
             say(f"warning: {warning}")
     codes += session.features.describe(say, rehearse=rehearse)
     codes += _report_privileges(session, playbooks, say)
-    if rehearse or session.fleet.externally_managed:
-        codes += _report_access(session, say)
+    unread = [*_report_access(session, say)] if rehearse or session.fleet.externally_managed else []
+    codes += unread
+    if no_failover and not any(unread):  # a node that denies access only seems unable to fail over
+        say(f"blocker: {no_failover}")
+        codes.append(ExitCode.TASK_FAILED)
     unavailable = session.preflight.unsupported_faults(playbooks)
     for why in [*by_reason(unavailable), *session.preflight.check_watchdogs(playbooks)]:
         say(f"warning: {why}")
@@ -133,6 +136,11 @@ def _report_refusals(
         if error := refusal_of(session, step, playbook):
             say(f"blocker: {listed_name(step.path.stem)}: {error}")
             yield error.exit_code
+    if session.fleet.externally_managed:
+        for feature in session.features:
+            for obstacle in feature.obstacles(session.control()):
+                say(f"blocker: {obstacle}")
+                yield ExitCode.INCONCLUSIVE
 
 
 def _report_privileges(

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from .claims import Claim
+from .diagnosis import Diagnosis, summary_of
 from .replicas import ReplicaReadings
 from .unlisted_members import UnlistedMembers
 from .user_data import DataState
@@ -28,6 +29,7 @@ __all__ = [
     "Gap",
     "Hazard",
     "NodeSettings",
+    "PeerRefusal",
     "Trigger",
     "Unchecked",
     "Unknown",
@@ -36,6 +38,8 @@ __all__ = [
 
 _LISTED: Final = 5
 _SHORT_FIX: Final = 200
+_SUBSTANTIAL: Final = 0.1
+"""An audit is incomplete if it could not check more than this share of the rules that apply."""
 
 
 class Gap(enum.StrEnum):
@@ -136,6 +140,14 @@ class ClientProbes(msgspec.Struct, frozen=True):
     gaps: tuple[UnknownFact, ...] = ()
 
 
+class PeerRefusal(msgspec.Struct, frozen=True):
+    """The ``reply`` with which a node refuses all other hosts, and the ``fix`` for its cluster."""
+
+    node: str
+    reply: str
+    fix: str
+
+
 class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
     """Everything that an audit has read from one cluster. Findings are a pure function of it.
 
@@ -146,6 +158,8 @@ class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
         nodes: The facts about each node.
         errors: Why hosts or nodes could not be reached at all.
         denials: The logins that the product rejected, each with the variables to set.
+        diagnoses: The typed causes of ``errors`` and ``denials``, each once for all its nodes.
+        peer_refusals: The nodes whose policy also refuses their peers.
         data: The nodes' health and the user's objects, or None if they were not read.
         replicas: The samples for the comparison of the replicas, or None if they were not read.
         client_probes: The probes of the advertised addresses, or None if there were none.
@@ -162,6 +176,8 @@ class ClusterFacts(msgspec.Struct, frozen=True, kw_only=True):
     accepted: tuple[AcceptedFinding, ...] = ()
     errors: tuple[str, ...] = ()
     denials: tuple[str, ...] = ()
+    diagnoses: tuple[Diagnosis, ...] = ()
+    peer_refusals: tuple[PeerRefusal, ...] = ()
     data: DataState | None = None
     settings: dict[str, NodeSettings] = {}
     replicas: ReplicaReadings | None = None
@@ -427,6 +443,20 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
         return (*self.facts.errors, *self.internal_errors)
 
     @property
+    def why_incomplete(self) -> str:
+        """Why a substantial part of the cluster was not audited, or "" if none is missing."""
+        facts = self.facts
+        if facts.diagnoses or facts.denials:
+            return summary_of(d.cause for d in facts.diagnoses) or "a login failed"
+        if facts.errors:
+            return "not all nodes could be read"
+        unchecked = {entry.rule for entry in self.unchecked_in_scope}
+        rules = {*self.passed, *(e.rule for e in self.unchecked), *(f.rule for f in self.findings)}
+        if len(unchecked) > _SUBSTANTIAL * len(rules):
+            return f"{len(unchecked)} of {len(rules)} rules could not be checked"
+        return ""
+
+    @property
     def tally(self) -> str:
         """The numbers of findings and rules, such as "1 critical, 2 warnings, 20 passed"."""
         counted = [finding for finding in self.findings if not finding.accepted]
@@ -439,7 +469,7 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
             "not checked": len({entry.rule for entry in self.unchecked}),
         }
         text = ", ".join([*parts, *(f"{n} {label}" for label, n in optional.items() if n)])
-        return f"INCOMPLETE, because a login failed: {text}" if self.facts.denials else text
+        return f"INCOMPLETE, because {why}: {text}" if (why := self.why_incomplete) else text
 
 
 Unknown = UnknownFact

@@ -11,6 +11,8 @@ from msgspec.structs import replace
 from raftfleet.util.redaction import has_secrets, mask_concealed
 
 from . import events as ev
+from .audit import PeerRefusal
+from .diagnosis import Diagnosis
 
 __all__ = ["masked_event", "masked_value"]
 
@@ -26,6 +28,8 @@ _FREE_TEXT: Final = frozenset(
 )  # fmt: skip
 # The fields that are free text in one kind of event, and identifiers in others.
 _FREE_TEXT_OF: Final[dict[type, str]] = {
+    Diagnosis: "messages",
+    PeerRefusal: "reply",
     ev.LogTally: "examples",
     ev.StatusSeen: "groups",
     ev.TaskStarted: "name",

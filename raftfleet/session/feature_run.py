@@ -93,6 +93,11 @@ class FeatureRun:
         del control
         return ()
 
+    def obstacles(self, control: Control) -> Iterable[str]:
+        """Return why the drills that `plan` has seen would inject no fault, for `--plan`."""
+        del control
+        return ()
+
     def describe(self, say: Callable[[str], None], *, rehearse: bool) -> Iterable[ExitCode]:
         """Print the feature's settings for `--plan`, and return an exit code for each obstacle."""
         del say, rehearse

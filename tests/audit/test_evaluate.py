@@ -88,7 +88,7 @@ def test_a_list_that_is_read_in_part_can_give_a_finding_but_no_pass(tmp_path: Pa
 def test_an_unknown_fact_on_one_node_does_not_hide_a_finding_on_another(tmp_path: Path) -> None:
     audit = audited(own_rules(tmp_path, when="copies < 2"), 1, DENIED, 3)
     assert [finding.nodes for finding in audit.findings] == [("n1",)]
-    assert audit.tally == "0 critical, 1 warning, 1 not checked"
+    assert audit.tally.endswith(": 0 critical, 1 warning, 1 not checked")
 
 
 def test_a_rule_that_fails_is_unchecked_and_names_its_file(tmp_path: Path) -> None:

@@ -6,9 +6,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.cluster import refusals
+from raftfleet.cluster import denials, refusals
 from raftfleet.systems import system_named
 from raftfleet.systems.protocol import AccessError
+from raftfleet.util.reasons import Cause
 from tests.systems.described.examples import node, saying
 
 if TYPE_CHECKING:
@@ -94,3 +95,61 @@ def test_the_message_never_contains_the_password() -> None:
 def test_a_port_that_no_query_uses_is_not_probed_for_tls() -> None:
     # A probe would fail on the missing transport.
     assert refused("galera", {}, {"": AccessError("no answer in time")}) == ""
+
+
+GREETING = 'INFO {"server_id":"' + "N" * 150 + '"} \r\n'
+VIOLATION = AccessError(
+    f"the connection was closed after the node replied {GREETING + '-ERR Authorization Violation'!r}"
+)
+
+
+@pytest.mark.parametrize(
+    ("system", "variables", "reply", "cause"),
+    [
+        ("redis", {}, "-NOAUTH Authentication required.", Cause.LOGIN_MISSING),
+        (
+            "redis",
+            {"redis_password": "x"},
+            "-NOAUTH Authentication required.",
+            Cause.LOGIN_REJECTED,
+        ),
+        ("redis", {}, "-DENIED Redis is running in protected mode", Cause.REFUSED_BY_POLICY),
+        ("redis", {}, "-ERR max number of clients reached", Cause.REFUSED_BY_POLICY),
+        ("redis", {}, "-NOPERM this user has no permissions", Cause.ACCESS_DENIED),
+        (
+            "redis-sentinel",
+            {},
+            "-DENIED Redis is running in protected mode",
+            Cause.REFUSED_BY_POLICY,
+        ),
+        ("nats", {"nats_user": "app"}, VIOLATION, Cause.LOGIN_MISSING),
+        ("nats", {"nats_user": "app", "nats_password": "x"}, VIOLATION, Cause.LOGIN_REJECTED),
+        ("nats", {"nats_token": "x"}, VIOLATION, Cause.LOGIN_REJECTED),
+        ("vault", {}, AccessError("permission denied"), Cause.LOGIN_MISSING),
+        ("vault", {"vault_token": "t0ken"}, AccessError("permission denied"), Cause.ACCESS_DENIED),
+        ("vault", {"vault_token": "t0ken"}, AccessError("invalid token"), Cause.LOGIN_REJECTED),
+        ("galera", {}, AccessError("ERROR 1698 (28000): Access denied"), Cause.LOGIN_REJECTED),
+        (
+            "galera",
+            {},
+            AccessError("ERROR 4151 (HY000): account is locked"),
+            Cause.REFUSED_BY_POLICY,
+        ),
+        (
+            "patroni",
+            {},
+            AccessError("psql: error: FATAL: no pg_hba.conf entry"),
+            Cause.REFUSED_BY_POLICY,
+        ),
+        ("rabbitmq", {}, "error: the metadata store is Mnesia", Cause.UNSUPPORTED_RELEASE),
+        ("zookeeper", {}, "srvr is not in the whitelist.", Cause.REFUSED_BY_POLICY),
+    ],
+)
+def test_a_denial_has_one_typed_diagnosis_that_quotes_the_server(
+    system: str, variables: dict[str, str], reply: str | Exception, cause: Cause
+) -> None:
+    (diagnosis,) = denials(*two_nodes(system, variables, {"": reply}), writes=True)
+    assert (diagnosis.cause, [*diagnosis.messages]) == (cause, ["n1", "n2"])
+    quoted = "-ERR Authorization Violation" if reply is VIOLATION else str(reply)
+    assert f": {quoted}" in diagnosis.message
+    assert not (cause is Cause.LOGIN_MISSING and "wrong" in diagnosis.hint)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from raftfleet.util.redaction import one_line
+from raftfleet.util.suggestions import runnable
 
 from .audit_file import audit_json, read_audits
 from .junit import Suite, suites_xml
@@ -17,7 +19,7 @@ from .text import aligned, cells, shortened, wrapped
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from raftfleet.journal.audit import Audit, AuditFinding
+    from raftfleet.journal.audit import Audit, AuditFinding, Gap, Unchecked
 
     from .terminal import Terminal
 
@@ -61,16 +63,27 @@ def _style(finding: AuditFinding) -> str:
     return "dim" if finding.accepted else "bold red" if finding.critical else "yellow"
 
 
-def _result(audit: Audit, *, lists_drills: bool = True) -> str:
-    """Return the tally, with the drills that the findings refuse, or else with their faults."""
+def _refusals(audit: Audit, *, lists_drills: bool = True) -> str:
+    """Return the drills that the findings refuse, or else their faults, or ""."""
     if drills := audit.refused_drills:
         if lists_drills or len(drills) <= _LISTED_DRILLS:
-            return f"{audit.tally}. These drills would be refused: {', '.join(drills)}"
-        return f"{audit.tally}. {len(drills)} drills would be refused (-v lists them)"
+            return f"These drills would be refused: {', '.join(drills)}"
+        return f"{len(drills)} drills would be refused (-v lists them)"
     actions = {event.action(f.nodes): None for f in audit.refusing for event in f.refuses}
-    if actions:
-        return f"{audit.tally}. Drills would be refused if they {', or '.join(actions)}"
-    return audit.tally
+    return f"Drills would be refused if they {', or '.join(actions)}" if actions else ""
+
+
+def _result(audit: Audit, *, lists_drills: bool = True) -> str:
+    return ". ".join(filter(None, (audit.tally, _refusals(audit, lists_drills=lists_drills))))
+
+
+def _unread(audit: Audit) -> list[tuple[str, str]]:
+    """Return a (label, text) row for each reason why nodes could not be read."""
+    facts = audit.facts
+    rows = [("no login" if d.is_of_login else "error", str(d.text)) for d in facts.diagnoses]
+    diagnosed = {message for d in facts.diagnoses for message in d.messages.values()}
+    rows = rows or [("no login", denial) for denial in facts.denials]  # stored by 1.5 or earlier
+    return rows + [("error", error) for error in audit.errors if error not in diagnosed]
 
 
 def _title(finding: AuditFinding) -> str:
@@ -107,18 +120,27 @@ def unchecked_line(audit: Audit) -> str:
 
 def unchecked_lines(audit: Audit) -> list[str]:
     """Return one line for each reason why rules could not be checked."""
-    rules: dict[tuple[str, tuple[str, ...]], list[str]] = {}
+    by_reason: dict[tuple[str, Gap], list[Unchecked]] = {}
     for entry in audit.unchecked:
-        rules.setdefault((entry.explanation, entry.nodes), []).append(entry.rule)
-    return [
-        f"{', '.join(names)}{f' on {_listed(nodes)}' if nodes else ''}: {explanation}"
-        for (explanation, nodes), names in rules.items()
-    ]
+        by_reason.setdefault((entry.reason, entry.gap), []).append(entry)
+    return [*map(_unchecked_line, by_reason.values())]
+
+
+def _unchecked_line(entries: Sequence[Unchecked]) -> str:
+    rules: dict[tuple[str, ...], dict[str, None]] = {}
+    for entry in entries:
+        rules.setdefault(entry.nodes, {})[entry.rule] = None
+    places = (
+        ", ".join(names) + (f" on {_listed(nodes)}" if nodes else "")
+        for nodes, names in rules.items()
+    )
+    needs = "; ".join(dict.fromkeys(entry.needs for entry in entries if entry.needs))
+    return f"{'; '.join(places)}: {replace(entries[0], needs=needs).explanation}"
 
 
 def _show_row(terminal: Terminal, label: str, text: str, indent: int, style: str = "") -> None:
     width = max(min(terminal.width, _WIDEST) - indent - _LABEL, 20)
-    for number, line in enumerate(wrapped(one_line(text), width)):
+    for number, line in enumerate(wrapped(one_line(runnable(text, sys.argv)), width)):
         head = " " * indent + ("" if number else label).ljust(_LABEL)
         terminal.parts((head, style), (line, ""))
 
@@ -140,10 +162,17 @@ def show_restart_advice(
         _show_row(terminal, "restarts", advice, indent, "bold yellow")
 
 
-def show_audits(terminal: Terminal, audits: Sequence[Audit], *, verbose: bool = False) -> None:
+def show_audits(
+    terminal: Terminal,
+    audits: Sequence[Audit],
+    *,
+    verbose: bool = False,
+    omitted: Sequence[str] = (),
+) -> None:
     """Print the findings of all clusters in detail, and end with a summary of each cluster.
 
-    With ``verbose``, also list the other rules and the refused drills.
+    With ``verbose``, also list the other rules and the refused drills. ``omitted`` describes the
+    clusters that were not audited. If an audit is incomplete, the last line says so.
     """
     for number, audit in enumerate(audits):
         if number:
@@ -155,7 +184,23 @@ def show_audits(terminal: Terminal, audits: Sequence[Audit], *, verbose: bool = 
         if audits[1:]:
             terminal.line(f"summary of {audit.facts.cluster}", "bold")
         _show_table(terminal, audit)
-        _show_row(terminal, "result", _result(audit, lists_drills=verbose), 0, "bold")
+        if not audit.why_incomplete:
+            _show_row(terminal, "result", _result(audit, lists_drills=verbose), 0, "bold")
+            continue
+        if refusals := _refusals(audit, lists_drills=verbose):
+            _show_row(terminal, "drills", refusals, 0, "bold")
+        _show_incomplete(terminal, audit.tally)
+    for text in omitted:
+        terminal.line(f"not audited: {runnable(text, sys.argv)}", "yellow")
+    incomplete = [audit.facts.cluster for audit in audits if audit.why_incomplete]
+    if incomplete and (audits[1:] or omitted):
+        terminal.line()
+        _show_incomplete(terminal, f"INCOMPLETE for {_listed(incomplete)}")
+
+
+def _show_incomplete(terminal: Terminal, text: str) -> None:
+    """Print a result without wrapping it, so that `tail -1` shows all of it."""
+    terminal.parts(("result".ljust(_LABEL), "bold"), (one_line(text), "yellow"))
 
 
 def _show_table(terminal: Terminal, audit: Audit) -> None:
@@ -184,15 +229,13 @@ def _show_details(terminal: Terminal, audit: Audit, *, verbose: bool) -> None:
     facts = audit.facts
     nodes = f"{len(facts.nodes)} node{'s' * (len(facts.nodes) != 1)}"
     terminal.line(f"cluster {facts.cluster}: {facts.product}, {nodes}", "bold")
-    for denial in facts.denials:
-        _show_row(terminal, "no login", denial, 0, "bold red")
+    for label, text in _unread(audit):
+        _show_row(terminal, label, text, 0, "bold red")
     for label, text in audit.observed.items():
         _show_row(terminal, label, text, 0)
     for finding in audit.findings:
         show_finding(terminal, finding)
     show_restart_advice(terminal, audit.findings)
-    for error in audit.errors:
-        _show_row(terminal, "error", error, 0, "red")
     for line in unchecked_lines(audit):
         _show_row(terminal, "unchecked", line, 0, "yellow")
     if verbose and audit.passed:
@@ -203,14 +246,13 @@ def _show_details(terminal: Terminal, audit: Audit, *, verbose: bool) -> None:
 
 def markdown_lines(audit: Audit) -> Iterator[str]:
     """Yield a Markdown list of the findings of one cluster, and of what could not be checked."""
-    yield from (f"- **no login** {escaped(denial)}" for denial in audit.facts.denials)
+    yield from (f"- **{label}** {escaped(text)}" for label, text in _unread(audit))
     yield from (f"- **{label}** {escaped(text)}" for label, text in audit.observed.items())
     for finding in audit.findings:
         yield f"- **{_label(finding)}** {escaped(_title(finding))}"
         yield from (f"  - {label}: {escaped(text)}" for label, text in finding_rows(finding))
     if advice := restart_advice(audit.findings):
         yield f"- **restarts** {escaped(advice)}"
-    yield from (f"- **error** {escaped(error)}" for error in audit.errors)
     yield from (f"- **not checked** {escaped(line)}" for line in unchecked_lines(audit))
 
 

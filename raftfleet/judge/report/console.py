@@ -14,6 +14,7 @@ from raftfleet.journal.progress import NodeErrorSeen, NodeGivenUp, RecoveryProgr
 from raftfleet.journal.timing_events import DistanceMeasured
 from raftfleet.journal.values import REBOOT, Role
 from raftfleet.judge.analysis.exits import describe_status
+from raftfleet.util.reasons import Cause
 from raftfleet.util.redaction import one_line
 from raftfleet.util.sizes import format_size
 from raftfleet.util.suggestions import runnable
@@ -422,7 +423,9 @@ class ClusterLines:
             self._line(f"  waited {took:.2f} s for {began.what}", "dim")
 
     def _lost(self, event: ev.HostLost) -> None:
-        self._line(f"  {event.host} is unreachable: {one_line(event.reason)}", "red")
+        has_responded = {Cause.SSH_LOGIN_FAILED, Cause.HOST_KEY_REJECTED}.intersection(event.causes)
+        label = "" if has_responded else f"{event.host} is unreachable: "
+        self._line(f"  {label}{one_line(event.reason)}", "red")
 
     def _locked(self, event: ev.LockAcquired) -> None:
         if event.after:

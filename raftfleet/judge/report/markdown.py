@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import re
-import shlex
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.judge.verdict import Verdict
 from raftfleet.util.redaction import one_line
-from raftfleet.util.suggestions import runnable
+from raftfleet.util.suggestions import runnable, shell_words
 
 from .finding_labels import check_name
 from .table_cells import wide_table_cells
@@ -58,7 +57,7 @@ def _lines(summary: VerdictSummary) -> Iterator[str]:
     if remarks:
         yield from (*remarks, "")
     if summary.argv and not summary.broken_nodes:
-        command = one_line(shlex.join(["raftfleet", *summary.argv[1:]]))
+        command = one_line(" ".join(shell_words(["raftfleet", *summary.argv[1:]])))
         fence = "`" * (max(map(len, re.findall("`+", command)), default=0) + 1)
         yield f"To run it again: {fence}{command}{fence}"
 

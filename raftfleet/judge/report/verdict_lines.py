@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.domain.drill_names import listed_name, verdict_suffix
 from raftfleet.domain.failover_causes import SWITCHOVER
+from raftfleet.errors import ExitCode
 from raftfleet.journal.claims import Violated, unknowns
 from raftfleet.journal.product_terms import is_whole_cluster
 from raftfleet.judge.analysis.contribution import LossKind
@@ -88,6 +89,8 @@ def headline(summary: VerdictSummary) -> str:
     text = f"verdict: {format_verdict(whole)}  {what}{on}, {summary.waited or whole.seconds:.0f} s"
     if any(drill.refused for drill in summary.not_run):
         text += "; refused"
+    elif summary.exit_code == ExitCode.UNREACHABLE and summary.diagnosis:
+        text += f"; {summary.diagnosis}"
     elif summary.exit_code and summary.exit_code in ERRORS:
         text += f"; {ERRORS[summary.exit_code]}"
     return text if names[1:] else text + verdict_suffix(names)

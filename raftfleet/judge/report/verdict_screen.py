@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import math
 import re
-import shlex
 from itertools import groupby
 from typing import TYPE_CHECKING
 
@@ -22,7 +21,7 @@ from raftfleet.judge.verdict import Severity, Verdict
 from raftfleet.judge.verdict.request import REQUEST
 from raftfleet.judge.verdict.targets import without_role
 from raftfleet.util.redaction import one_line
-from raftfleet.util.suggestions import program, run_argument, runnable
+from raftfleet.util.suggestions import program, run_argument, runnable, shell_words
 
 from .feature_report import feature_reports
 from .finding_labels import FINDING_LABELS, check_tag
@@ -382,7 +381,7 @@ def _again(argv: Sequence[str], details: str, most: int) -> list[ResultRow]:
     """Return the run's command line, wrapped so that it can be pasted into a shell."""
     if not argv:
         return []
-    lines = command_lines([program(), *(one_line(shlex.quote(word)) for word in argv[1:])], _TEXT)
+    lines = command_lines([program(), *map(one_line, shell_words(argv[1:]))], _TEXT)
     if len(lines) > most:
         return [ResultRow("again", f"too long to show here; `{details}` prints it")]
     return [ResultRow("" if number else "again", line) for number, line in enumerate(lines)]

@@ -14,11 +14,13 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.journal.diagnosis import summary_of
 from raftfleet.journal.events import (
     ClusterDescribed,
     DrillEnded,
     DrillsRequested,
     RunEnded,
+    RunError,
     RunStarted,
 )
 from raftfleet.journal.product_terms import in_product_terms
@@ -112,6 +114,7 @@ def ending_of(journal: Journal, drills: Sequence[DrillJudgement]) -> Ending:
     return Ending(
         argv=run[0].argv if run else (),
         exit_code=ended[-1].exit_code if ended else None,
+        diagnosis=summary_of(cause for error in journal.of(RunError) for cause in error.causes),
         failed_fast="".join(
             end.aborted for end in journal.of(DrillEnded) if Cause.FAILED_FAST in end.causes
         ),

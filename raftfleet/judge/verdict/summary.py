@@ -204,6 +204,7 @@ class Ending(Record, frozen=True, kw_only=True):
     Attributes:
         argv: The run's command line, if the journal records it.
         exit_code: None if the journal does not record the end of the run.
+        diagnosis: Why nodes could not be read, if that ended the run, such as "no login was set".
         failed_fast: Why `--fail-fast` cut a drill short, and any error in restoring the cluster.
         waited: The seconds from the launch of the command to the verdict, if both are recorded.
         final: How the run left the cluster, including the problems that only the checks found.
@@ -211,6 +212,7 @@ class Ending(Record, frozen=True, kw_only=True):
 
     argv: tuple[str, ...] = ()
     exit_code: int | None = None
+    diagnosis: str = ""
     failed_fast: str = ""
     waited: float | None = None
     final: FinalState | None = None

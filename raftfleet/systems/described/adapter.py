@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -16,7 +17,7 @@ from raftfleet.journal.progress import Progress
 from raftfleet.journal.values import Interval, MayLose, Votes
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, SeenStatus, System
-from raftfleet.systems.queries import Response
+from raftfleet.systems.queries import Response, TcpQuery
 from raftfleet.systems.reported_settings import ReportedSettings
 from raftfleet.systems.setting_errors import setting_error
 from raftfleet.systems.unread_config import UNREAD_CONFIG
@@ -52,6 +53,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import GroupStatus, Port
     from raftfleet.systems.protocol import Access, ClientSession, Node, Rejections, WriteOutcome
 
+    from .denials import DeniedError
     from .description import Description
     from .sections.status import StatusSection
     from .sections.writes import MayLoseSection
@@ -379,14 +381,35 @@ class Described(System):
         if denials:
             hints = dict.fromkeys(error.hint for error in denials.values() if error.hint)
             raise AuthenticationError(
-                next(iter(denials.values())).message, hint="\n".join(hints) or None
+                next(iter(denials.values())).as_reason(), hint="\n".join(hints) or None
             )
         if failures:
             raise failures[0]
 
-    def status_denials(self, at: Access) -> Sequence[AuthenticationError | None]:
+    def status_denials(self, at: Access) -> Sequence[DeniedError | None]:
         """Return the denial, or None, in each response to the latest status queries of a node."""
         return self._view(at).denials
+
+    def peer_refusals(self, at: Access, *, timeout: float) -> Sequence[DeniedError]:
+        """Return the denials that the node's peers get too, after `status` was called.
+
+        A policy can exempt the loopback interface. Status queries that use it are therefore repeated
+        at the node's own address.
+        """
+        client, status, view = self._client(at), self.description.status, self._view(at)
+        denials = dict[str, "DeniedError | None"]()
+        asks = (status.ask, *status.also.values())
+        for ask, query, denial in zip(asks, view.queries, view.denials, strict=False):
+            if ask.way.name in denials or not any(d.peers for d in ask.way.denied.values()):
+                continue
+            denials[ask.way.name] = denial
+            if not denial and isinstance(query, TcpQuery) and not query.hosts and at.over_loopback:
+                direct = replace(query, hosts=(at.node.identity.address,))
+                try:
+                    denials[ask.way.name] = client.denial(ask, at.ask(direct, timeout=timeout))
+                except AccessError as error:
+                    denials[ask.way.name] = client.denial_in(ask, str(error))
+        return [denial for denial in denials.values() if denial and denial.peer_fix]
 
     def version(self, at: Access, *, timeout: float) -> str:
         """Return the node's product version, or "" if the YAML description has no `version` query."""
