@@ -16,6 +16,8 @@ from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from raftfleet.util.record import Record
 from raftfleet.util.threads import parallel_map
 
+from .expressions import internal_error
+from .keys import PROXY_FACTS
 from .proxy_facts import LeaderCheck, ProxiedNode, ProxyFacts
 
 if TYPE_CHECKING:
@@ -47,6 +49,15 @@ def read_proxy_facts(
     system: System, nodes: Sequence[NodeFacts], hosts: Sequence[SearchedHost]
 ) -> dict[str, Any]:
     """Return the outcome of each fact in `keys.PROXY_FACTS`."""
+    try:
+        return _read(system, nodes, hosts)
+    except Exception as error:  # noqa: BLE001 - the other facts are still read
+        return dict.fromkeys(PROXY_FACTS, internal_error(error))
+
+
+def _read(
+    system: System, nodes: Sequence[NodeFacts], hosts: Sequence[SearchedHost]
+) -> dict[str, Any]:
     silent = {node.node.name: node for node in nodes if node.status is None}
 
     def read(host: SearchedHost) -> ProxyHost | UnknownFactError:
@@ -64,6 +75,7 @@ def read_proxy_facts(
     proxies = [result for result in results if not isinstance(result, UnknownFactError)]
     gaps = [result for result in results if isinstance(result, UnknownFactError)]
     gaps += (UnknownFactError(problem, ROOT) for host in proxies for problem in host.problems)
+    has_proxies = any(host.listeners for host in proxies)
     host_of = {node: host.name for host in hosts for node in host.nodes}
     proxied = {
         node.node.name: ProxiedNode(
@@ -72,6 +84,7 @@ def read_proxy_facts(
             _is_needed(node),
         )
         for node in nodes
+        if has_proxies and system.ports(node.node)
     }
     network = Network(proxies, [node.client for node in proxied.values()])
     listed = {host.name for host in hosts if host.is_listed}

@@ -36,8 +36,8 @@ def proxy_hosts(
     if not (listed or fleet.externally_managed):
         return []
     machines: dict[tuple[str, str], SearchedHost] = {}
-    for name in cluster.names:
-        machine = _machine(name, fleet.variables(fleet.hosts[name]))
+    for node in cluster.nodes:
+        name, machine = node.name, _machine(node.name, node.variables)
         transport = cluster.process(name).shell.transport
         first = machines.get(machine, SearchedHost(name, machine[0], transport))
         machines[machine] = SearchedHost(

@@ -1,18 +1,25 @@
-"""Checks in the journal whether a drill met the conditions of a known defect."""
+"""Checks in the journal which known defects a drill could trigger, and which proxies it tested."""
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.domain.failover_causes import SWITCHOVER
+from raftfleet.features.endpoints.events import EndpointDescribed
 from raftfleet.journal.values import Role
+
+from .events import ProxyFound
 
 if TYPE_CHECKING:
     from raftfleet.judge.analysis.drill import DrillFacts
 
     from .events import DefectSuspected
 
-__all__ = ["exposed_nodes"]
+__all__ = ["exposed_nodes", "untested_proxies"]
+
+_IP_ADDRESS: Final = re.compile(r"(?!127[.]|::1$)(\d+([.]\d+){3}|.*:.*)")
+"""Matches an IP address, except for loopback addresses, whose host depends on `via`."""
 
 _KINDS: Final = {
     "raft_clock_jump": ("clock-jump",),
@@ -62,3 +69,22 @@ def _was_leader(drill: DrillFacts, node: str, t: float) -> bool:
     views = (*drill.opening, *drill.status_changes)
     roles = {view.group: view.status.role for view in views if view.node == node and view.t <= t}
     return Role.LEADER in roles.values()
+
+
+def untested_proxies(drill: DrillFacts) -> tuple[str, ...]:
+    """Return the names of the proxies that the audit found, and that no endpoint connects to."""
+    addresses = [event.address for event in drill.of(EndpointDescribed) if not event.standard]
+    return tuple(
+        proxy.name
+        for proxy in drill.of(ProxyFound)
+        if not any(_leads_to(address, proxy) for address in addresses)
+    )
+
+
+def _leads_to(address: str, proxy: ProxyFound) -> bool:
+    """Return whether an address of any syntax names a proxy. A DNS name counts if its port matches."""
+    words = {*re.findall(r"(?<=\[)[\da-f:]+(?=\])|[\w.-]+", address.lower())}
+    ports = {*re.findall(r"(?:(?<=[\w\]]):|\bport\s*=\s*)(\d+)(?![\w:.\]])", address)}
+    if not words.isdisjoint(proxy.addresses):
+        return not ports or str(proxy.port) in ports
+    return str(proxy.port) in ports and not any(map(_IP_ADDRESS.fullmatch, words))

@@ -9,7 +9,7 @@ from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import StopDelayed
 from raftfleet.judge.analysis.feature_results import FeatureResult
 
-from .analysis import exposed_nodes
+from .analysis import exposed_nodes, untested_proxies
 from .events import DefectSuspected, RisksUnchecked
 
 if TYPE_CHECKING:
@@ -27,19 +27,28 @@ class DrillAudit(FeatureResult, frozen=True):
     """Each defect, with the nodes whose violations it can explain."""
     unchecked: tuple[RisksUnchecked, ...] = ()
     delays: tuple[StopDelayed, ...] = ()
+    proxies: tuple[str, ...] = ()
+    """The proxies that the audit found, and through which no endpoint has written."""
 
     @classmethod
     def of(cls, drill: DrillFacts) -> Self:
         """Read the result from the events of one drill."""
         defects = ((defect, exposed_nodes(drill, defect)) for defect in drill.of(DefectSuspected))
         return cls(
-            tuple(defects), tuple(drill.of(RisksUnchecked)), delays=tuple(drill.of(StopDelayed))
+            tuple(defects),
+            tuple(drill.of(RisksUnchecked)),
+            delays=tuple(drill.of(StopDelayed)),
+            proxies=untested_proxies(drill),
         )
 
     @property
     def claims(self) -> list[Unknown]:
-        """One unknown claim for each cluster whose audit before the drill was incomplete."""
-        return [*map(_claim, self.unchecked)]
+        """The untested proxies, and a claim for each cluster whose audit was incomplete."""
+        claims = [*map(_claim, self.unchecked)]
+        if self.proxies:
+            subject = f"the endpoint{'s' * (len(self.proxies) > 1)} {some_of(self.proxies, 2)}"
+            claims.insert(0, Unknown(subject, "not in `raft_endpoints`"))
+        return claims
 
     def probable_cause(self, check: str, node: str | None) -> str:
         """Name the diagnosis of a hanging stop, or the known defects that explain a violation."""

@@ -20,7 +20,7 @@ from raftfleet.judge.checks.selection import enforced_checks, required_checks
 from raftfleet.judge.checks.traits import Excuse, Stage, Traits
 
 from .analysis import lags_behind
-from .events import EndpointDescribed, EndpointKeysRemoved, EndpointWrite
+from .events import EndpointDescribed, EndpointKeysRemoved, EndpointSessionHung, EndpointWrite
 from .result import Endpoints
 
 if TYPE_CHECKING:
@@ -46,6 +46,10 @@ _HINT_TIMEOUTS: Final = (
     "set connect and request timeouts in the application and the proxy, and give the endpoint the "
     "application's `timeout`"
 )
+_HINT_SESSIONS: Final = (
+    "make the proxy close the sessions to a server that is down (HAProxy: `on-marked-down "
+    "shutdown-sessions`), or set a timeout for queries in the application"
+)
 _HINT_AGAIN: Final = (
     "check the controller's load and its connection to the hosts, and run the drill again"
 )
@@ -66,6 +70,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             continue
         yield from _recovery(window, endpoint)
         yield from _caveats(window, endpoint)
+        yield from _hung_session(window, endpoint)
         yield from _outage(window, endpoint)
         yield from _losses(window, endpoint)
         yield from _residue(window, endpoint)
@@ -120,6 +125,18 @@ def _caveats(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
             if any((write.endpoint, write.reason) == (name, error) for write in writes):
                 text = f"did not rely on its library's failover, because {error}"
                 yield _finding(endpoint, Severity.WARNING, text, advice)
+
+
+def _hung_session(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Finding]:
+    """Warn if the writers recovered only because raftfleet gave up their silent connections."""
+    events = [event for event in window.of(EndpointSessionHung) if event.endpoint == endpoint.name]
+    for event in events[:1]:
+        text = (
+            f"left an open session without a response or an error for {event.t - event.since:.0f} s while "
+            f"{event.without} was unavailable. raftfleet replaced its writers' connections after "
+            f"{event.timeout:g} s, but by default the client library keeps waiting"
+        )
+        yield _finding(endpoint, Severity.WARNING, text, _HINT_SESSIONS)
 
 
 def _advice(endpoint: EndpointResult, for_proxy: str = "") -> str:

@@ -17,6 +17,7 @@ __all__ = [
     "EndpointKeysRemoved",
     "EndpointRead",
     "EndpointReadBack",
+    "EndpointSessionHung",
     "EndpointSkipped",
     "EndpointStalled",
     "EndpointTunnelFailed",
@@ -72,6 +73,19 @@ class EndpointStalled(Event, frozen=True, kw_only=True, tag="endpoint.stalled"):
 
     endpoint: str
     without: str
+
+
+class EndpointSessionHung(Event, frozen=True, kw_only=True, tag="endpoint.session_hung"):
+    """A session without a timeout was still waiting for a response when the endpoint worked again.
+
+    It had been waiting from ``since``, and the node ``without`` was still unavailable. The endpoint's
+    writers had replaced such connections after ``timeout`` seconds.
+    """
+
+    endpoint: str
+    since: float
+    without: str
+    timeout: float
 
 
 class EndpointWriterStarted(Event, frozen=True, kw_only=True, tag="endpoint.writer_started"):

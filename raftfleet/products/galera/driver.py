@@ -48,6 +48,7 @@ class MysqlClient(LibraryClient[_Connection]):
     If the endpoint names no database, the client creates one for its table.
     """
 
+    waits_forever = True
     negotiates_tls = True
 
     def __init__(self, target: Target) -> None:

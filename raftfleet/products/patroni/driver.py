@@ -62,6 +62,7 @@ class PostgresqlClient(LibraryClient[_Connection]):
     """
 
     has_timeouts = False
+    waits_forever = True
     negotiates_tls = True
 
     def __init__(self, target: Target) -> None:

@@ -34,6 +34,8 @@ class LibraryClient(Client, Generic[Connection]):
 
     has_timeouts = True
     """Whether the library times out by itself. If not, it is called in a background thread."""
+    waits_forever = False
+    """Whether an application that uses the library's defaults has no timeout for a response."""
     negotiates_tls = False
     """Whether TLS starts inside the product's protocol, so that a bare handshake is a protocol error."""
 

@@ -9,12 +9,14 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.features.endpoints import events as ev
 from raftfleet.features.endpoints.domain import IN_A_ROW, works_since
+from raftfleet.systems.drivers.library import LibraryClient
 from raftfleet.util.clock import Deadline
 from raftfleet.util.waiting import attempts
 from raftfleet.workload.connection import ClientError, Connector
 from raftfleet.workload.connection_hints import ENDPOINT_SETTINGS, connection_hint, is_rejection
 
 from .connection import Connection
+from .held_session import HeldSession
 from .writer import CONNECTIONS, EndpointWriter
 
 if TYPE_CHECKING:
@@ -96,6 +98,7 @@ class EndpointTraffic:
             ),
         )
         self._writers: list[EndpointWriter] = []
+        self._held: HeldSession | None = None
         self._running = False
         self._lock = threading.Lock()
 
@@ -129,7 +132,28 @@ class EndpointTraffic:
                 problem = ". ".join(filter(None, (problem, hint)))
             problem = self._connector.bug or problem
             wait.met, wait.last_seen = problem is None, problem or ""
+        if problem is None:
+            self._hold_session()
         return problem
+
+    def _hold_session(self) -> None:
+        """Add a session without a timeout, if the writers give up sooner than their library would."""
+        client = self._endpoint.client
+        waits_forever = issubclass(client, LibraryClient) and client.waits_forever
+        if waits_forever and self._target.timeout < self._timeout and not self._target.standard:
+            # Its errors measure nothing, so they are not recorded.
+            connector = Connector(client, lambda _: None, self._endpoint.transport)
+            self._held = HeldSession(self._target, connector, self._clock)
+            self._held.start(self._writers[0].acknowledged[0])
+
+    def _record_hung_session(self, without: str) -> None:
+        timeout = self._target.timeout
+        if self._held and (since := self._held.hanging_since(timeout, self._stop)) is not None:
+            self._recorder.record(
+                ev.EndpointSessionHung(
+                    endpoint=self._endpoint.name, since=since, without=without, timeout=timeout
+                )
+            )
 
     def _set_up(self) -> str | None:
         with _bulk_connection(self._target, self._connector) as connection:
@@ -185,6 +209,8 @@ class EndpointTraffic:
                     endpoint=name, since=since, timeout=self._timeout, without=without
                 )
             )
+            if without and not problem:
+                self._record_hung_session(without)
 
     def _await_operations_in_flight(self, deadline: Deadline) -> str | None:
         """Wait for operations that can hang on old connections while new connections work."""
@@ -270,6 +296,8 @@ class EndpointTraffic:
     def close(self, *, keep_data: bool) -> None:
         """Close all connections, and delete the endpoint's keys unless ``keep_data`` is set."""
         self.set_paused(True)
+        if self._held:
+            self._held.close()
         for writer in self._writers:
             writer.close()
         if self._writers and not keep_data:
