@@ -63,6 +63,11 @@ facts:
     about: The node's own accounts, or its copy of the replicated accounts. An audit compares them between the nodes.
     secret: true
     value: none
+  locked_out_clients:
+    about: >-
+      The leader's current clients that this node's access rules or accounts would refuse, each with `name`, `text`, `cause` and
+      `certain` (whether a remote client is refused whatever its settings). It is none without clients, and on a node that cannot be elected.
+    value: none
   stop_obstacles:
     about: >-
       The conditions that a graceful stop would wait for, each with `name`, `text`, `fix`, `effect` (`blocks` or `delays`),
@@ -376,6 +381,21 @@ rules:
       test the address from a host of the application. If it works there, name that host as `via` in `raft_endpoints`. Otherwise correct
       the firewall or the route. If the address itself is wrong, correct the setting on the node that it stands for, and restart that node
     fix_restarts: true
+
+  client-locked-out:
+    about: >-
+      A client that is connected to the leader could not log in to a node that can become leader. The audit evaluates the node's access
+      rules and accounts, and tries no login. That is critical unless the client is local, or the outcome depends on its settings.
+    kind: role
+    for_each: locked_out_clients
+    critical: &refuses_a_client items | selectattr('certain') | list
+    evidence: "{{ item.text }}"
+    consequence: if this node becomes leader, the client cannot connect until someone intervenes, although the cluster is healthy
+    fix: give the client the same access on every node. If it is not supposed to have access, stop the client
+    refuses:
+      failover: *refuses_a_client
+    triggered_by: promotion
+    triggered_action: check that the application can connect, and correct the access rules of the new leader
 
   proxy-misses-node:
     about: >-

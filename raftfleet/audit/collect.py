@@ -101,6 +101,8 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
     # The leader has the most complete view.
     nodes_by_view = sorted(nodes, key=lambda n: (_known(n, "leader") is not True, bool(n.error)))
     shared |= _quorum(cluster, nodes_by_view)
+    for node in nodes:
+        node.leader = nodes_by_view[0]
     if target.missing:
         shared["cluster_size"] = UnknownFactError("not all nodes were found")
     if rules.recommends:

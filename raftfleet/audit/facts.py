@@ -53,6 +53,7 @@ class Fact(Record, frozen=True, kw_only=True):
     name: str
     about: str = ""
     once: bool = False
+    on_leader: bool = False
     applies: str = ""
     source: str = ""
     request: str = ""
@@ -124,6 +125,7 @@ def parse_fact(
         name=name,
         about=fact.text("about"),
         once=fact.switch("once"),
+        on_leader=fact.switch("on_leader"),
         applies=fact.expression("applies", names),
         source=source,
         **_request(fact, source, names, system, directory),

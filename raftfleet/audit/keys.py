@@ -18,6 +18,7 @@ TOP: Final = {
 FACT: Final = {
     "about": "What the fact means, for the reference.",
     "once": "`true` for a fact about the whole cluster. It is read on one node, preferably the leader.",
+    "on_leader": "`true` for a costly fact that only some nodes need. `applies` is evaluated on each node. The request is sent to the same node as for `once`, and at most once.",
     "applies": "A condition. If it is false, nothing is read and the fact is none.",
     "ask": "A query through a connection method of the description, as `{METHOD: QUERY}`. It must change nothing. A fact that is a string or a list is inserted with the method's quotes, but an entry of a mapping is not, so give such an entry a fact of its own.",
     "http": "A GET request to a named port of the node, as `{PORT: PATH}`.",

@@ -75,6 +75,7 @@ class NodeFacts:
         error: Why the node's host or API could not be reached, or "".
         denials: The logins that the product rejected, each with the variables to set.
         advertised: The addresses that the cluster's nodes advertise. The collector sets them.
+        leader: The node that reads the facts with `on_leader`. The collector sets it.
     """
 
     def __init__(
@@ -89,6 +90,7 @@ class NodeFacts:
         self.node, self.error = node, ""
         self.denials: list[str] = []
         self.status: GroupStatus | None = None
+        self.leader = self
         self.advertised: Sequence[Mapping[str, Any]] = ()
         self._system, self._rules, self._shared = cluster.system, rules, shared
         self._shell, self._access = cluster.process(node.name).shell, cluster.access(node.name)
@@ -97,6 +99,8 @@ class NodeFacts:
         self._host_error: UnknownFactError | None = None
         self._samples: dict[str, list[Any]] = {}
         self._locks = {name: threading.RLock() for name in rules.facts}
+        self._for_others: dict[str, Any] = {}
+        self._for_others_lock = threading.RLock()
         supervisor = self._shell.supervisor
         self._values: dict[str, Any] = {
             **given,
@@ -370,6 +374,21 @@ class NodeFacts:
     def _read(self, fact: Fact) -> Any:
         if fact.applies and not value_of(self._scope(names_in(fact.applies)), fact.applies):
             return None
+        return self.leader.read_once(fact) if fact.on_leader else self._read_here(fact)
+
+    def read_once(self, fact: Fact) -> Any:
+        """Read a fact for all nodes that need it, whether or not it applies to this node."""
+        name = fact.name
+        with self._for_others_lock:
+            if name not in self._for_others:
+                self._for_others |= self._attempt(
+                    [name], lambda: {name: self._read_here(fact)}, fact.needs
+                )
+        if isinstance(value := self._for_others[name], UnknownFactError):
+            raise UnknownFactError.because(value.unknown)
+        return value
+
+    def _read_here(self, fact: Fact) -> Any:
         gaps = {
             name: outcome.unknown
             for name in fact.if_unknown

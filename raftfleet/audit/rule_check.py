@@ -32,7 +32,13 @@ _MOST_EVIDENCE: Final = 8
 _DIAGNOSED_ITEMS: Final = 50
 _NOT_COLLECTED: Final = Unknown("the stored audit does not have the facts for this rule")
 _OLDER_THAN_RULE: Final = Unknown("the stored audit is older than this rule", gap=Gap.OUT_OF_SCOPE)
-_LATER_FACTS: Final = ("differing_accounts", "start_changes", *keys.PROXY_FACTS)
+_LATER_FACTS: Final = (
+    "differing_accounts",
+    "start_changes",
+    "locked_out_clients",
+    "narrower_access",
+    *keys.PROXY_FACTS,
+)
 _STOPPED: Final = Unknown("the node is not running", gap=Gap.OUT_OF_SCOPE)
 _NOT_LISTED: Final = Unknown("the voter is not in the inventory", gap=Gap.OUT_OF_SCOPE)
 

@@ -95,6 +95,7 @@ class RecordedCluster(msgspec.Struct):
     has_client_probes: bool = False
     has_stop_facts: bool = False
     has_account_facts: bool = False
+    has_access_facts: bool = False
     unlisted: UnlistedMembers | None = None
 
 
@@ -299,6 +300,7 @@ def install(path: Path, product: str) -> None:
                         has_client_probes=True,
                         has_stop_facts=True,
                         has_account_facts=True,
+                        has_access_facts=True,
                         unlisted=facts.unlisted,
                     )
                 )

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 
 NOT_RECORDED = "its request is not in the recording"
 _ACCOUNT_RULES = ("accounts-differ", "start-changes-state")
+_ACCESS_RULES = ("client-locked-out", "pg-hba-differs")
 _UNUSED = re.compile(
     r", (stored|item_size|other_epochs|exact|eviction)=(None|False)|, lifetime=[-\w]+"
 )
@@ -134,6 +135,9 @@ def replay(recorded: recorder.RecordedCluster) -> Replay:
         rules = msgspec.structs.replace(rules, rules=others)
     if not recorded.has_account_facts:
         others = rules.only(lambda rule: rule.name not in _ACCOUNT_RULES).rules
+        rules = msgspec.structs.replace(rules, rules=others)
+    if not recorded.has_access_facts:
+        others = rules.only(lambda rule: rule.name not in _ACCESS_RULES).rules
         rules = msgspec.structs.replace(rules, rules=others)
     forget_secrets()
     nodes = [_node(node, node.variables) for node in recorded.nodes]

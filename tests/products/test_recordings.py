@@ -86,7 +86,15 @@ def test_every_fact_and_rule_is_tested(system: str) -> None:
     fired = {finding.rule for result in replays for finding in result.audit.findings}
     passed = {rule for result in replays for rule in result.audit.passed}
     marks = marks_in(DIRECTORY / product / "test_rules.py", "covers")
-    for name in ("next_stop", "stop_progress", "accounts", "start_changes", "key_usage", "proxies"):
+    for name in (
+        "next_stop",
+        "stop_progress",
+        "accounts",
+        "start_changes",
+        "key_usage",
+        "proxies",
+        "lockouts",
+    ):
         marks += marks_in(DIRECTORY.parent / "audit" / f"test_{name}.py", "covers")
     covered = {name for mark in marks for name in mark.args}
     # An audit does not read these facts. The contract fails if a drill cannot read them.

@@ -306,6 +306,45 @@ facts:
     function: patroni.refused_logins
   member_name: patroni_variables.PATRONI_NAME | default(local.name) | default('') | string
 
+  # --- the clients' access ---------------------------------------------------------------------------------------------
+  access:
+    about: The entries of pg_hba.conf, without their options.
+    needs: *superuser
+    ask: {sql: {file: scripts/access.sql}}
+    value: json
+  leader_access: {once: true, value: "access if leader else undef('no node is the primary')"}
+  clients:
+    about: The addresses, roles and databases of the primary's sessions, and the roles with their groups and their kind of password.
+    once: true
+    needs: *superuser
+    ask: {sql: {file: scripts/clients.sql}}
+    value: json
+  host_addresses: &host_addresses
+    about: The addresses of the node's host. They are read only if pg_hba.conf differs from the primary's.
+    applies: access.entries != leader_access.entries
+    command: PATH=$PATH:/usr/sbin:/sbin; hostname -I 2>/dev/null || ip -o address show scope global | tr / ' ' | awk '{print $4}'
+    value: answer.split() or undef('the addresses of the host are unknown')
+  leader_addresses:
+    <<: *host_addresses
+    about: The addresses of the primary's host, in the same case.
+    on_leader: true
+  narrower_access:
+    about: The entries of the primary's pg_hba.conf that admit a remote login which this node can refuse.
+    applies: running and promotable
+    function: patroni.narrower_access
+    if_unknown: {postgresql: {}}
+  brief_sessions:
+    about: The logins of the sessions that begin on the primary within 3 s. They are sampled only if a node has `narrower_access`.
+    applies: narrower_access
+    on_leader: true
+    needs: *superuser
+    ask: {sql: {file: scripts/new_sessions.sql}}
+    value: json
+  locked_out_clients:
+    applies: running and promotable
+    function: patroni.locked_out_clients
+    if_unknown: {postgresql: {}, brief_sessions: []}
+
   # --- the cluster state -----------------------------------------------------------------------------------------------
   health_page:
     ask: {api: /health}
@@ -721,6 +760,33 @@ rules:
       then discards the writes that no replica received. Accept the finding instead if you want to recover such writes by hand
     fix_restarts: "'wal_log_hints' in rewind_problem"
     refuses: [leader-crash]
+
+  client-locked-out:
+    extends: true
+    causes:
+      account:
+        when: item.cause == 'account'
+        fix: >-
+          if the client still needs its role, run `ALTER ROLE` with `LOGIN` or a later `VALID UNTIL` on the primary. Otherwise, give the
+          client other credentials and make it reconnect
+    fix: &same_entries >-
+      compare `pg_hba_file_rules` on the primary and on this node. If the client is supposed to have access, add its entry to this node's
+      existing entries, before any `reject` that matches it. The entries are in `postgresql.pg_hba` of the node's configuration file,
+      or else in that of `patronictl edit-config`, or else in pg_hba.conf itself. Then run `patronictl reload`. An entry with
+      `hostssl` also needs `ssl = on`
+
+  pg-hba-differs:
+    about: >-
+      The primary's pg_hba.conf admits a remote login of an existing role that a candidate for promotion would refuse, although no such
+      client was seen. It can connect rarely.
+    kind: role
+    for_each: narrower_access
+    evidence: "{{ item.text }}"
+    consequence: if this node becomes the primary, the clients that rely on this entry of pg_hba.conf are locked out
+    fix: *same_entries
+    triggered_by: promotion
+    triggered_action: check that the entry's clients can connect, and add it on the new primary
+    follows_from: [client-locked-out]
 
   peer-login-fails:
     about: >-

@@ -190,6 +190,9 @@ facts:
   unusable_users:
     about: The master's ACL users that cannot log in to this node, with the reason.
     function: redis.unusable_users
+  locked_out_clients:
+    applies: not leader and priority > 0
+    function: redis.locked_out_clients
   other_permissions: >-
     master_permissions | dictsort | reject('in', permissions | dictsort) | map('first') | select('in', users)
     | product(['has other permissions']) | list
@@ -580,6 +583,14 @@ rules:
       replica only if none of its clients uses it. Then run `ACL SAVE` if the server has an `aclfile`, and otherwise `CONFIG REWRITE`.
       If no application needs the user, disable it on the master instead
     refuses: [failover]
+
+  client-locked-out:
+    extends: true
+    fix: >-
+      a connection stays open when its user is disabled. If the client still needs the user, run `ACL SETUSER USER on` on every server.
+      Then run `ACL SAVE` if the server has an `aclfile`, and otherwise `CONFIG REWRITE`. If not, give the client other credentials and
+      make it reconnect
+    follows_from: [acl-users-differ]
 
   acl-users-not-saved:
     about: >-

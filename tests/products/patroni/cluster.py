@@ -447,6 +447,34 @@ class Cluster(ProductCluster):
         self.sql(host, "ALTER SYSTEM RESET ALL", "SELECT pg_reload_conf()")
 
     @contextmanager
+    def shop_admitted_on(self, *hosts: str) -> Iterator[str]:
+        """Create the role shop, which only these hosts admit, and yield its connection string."""
+        shared = yaml.safe_load((FILES / "patroni.yml").read_text())["postgresql"]["pg_hba"]
+
+        def set_entries(host: str, entries: list[str]) -> None:
+            self.write_config(host, postgresql={"pg_hba": entries})
+            self.hosts.on(host, "systemctl reload patroni")
+            has_entries = f"(SELECT count(*) FROM pg_hba_file_rules) = {len(entries)}"
+            is_loaded = "(pg_stat_file('pg_hba.conf')).modification <= pg_conf_load_time()"
+            self.until_true(host, f"SELECT {has_entries} AND {is_loaded}")
+
+        narrow = [line.replace("host all all", "host all postgres") for line in shared]
+        # The number of entries has to change on every host.
+        shop = dict.fromkeys(hosts, "host postgres +shops 0.0.0.0/0 scram-sha-256")
+        self.sql(
+            self.settled()[0],
+            "CREATE ROLE shops",
+            "CREATE ROLE shop LOGIN PASSWORD 'madeup' IN ROLE shops",
+            "GRANT ALL ON visits, visits_id_seq TO shop",
+        )
+        self.until_all("SELECT to_regrole('shop') IS NOT NULL")
+        self.on_each(lambda host: set_entries(host, [*narrow, shop.get(host, narrow[0])]))
+        addresses = ",".join(self.hosts.addresses.values())
+        yield f"postgresql://shop:madeup@{addresses}/postgres?target_session_attrs=read-write"
+        self.sql(self.settled()[0], "DROP OWNED BY shop", "DROP ROLE shop, shops")
+        self.on_each(lambda host: set_entries(host, shared))
+
+    @contextmanager
     def replication_refused(self, primary: str) -> Iterator[None]:
         self.sql(primary, "ALTER ROLE replicator NOLOGIN")
         self.sql(primary, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_replication")

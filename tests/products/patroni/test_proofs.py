@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
@@ -242,24 +243,27 @@ defaults
   timeout client 1h
   timeout server 1h
 listen primary
-  bind :5000
+  bind :{port}
   option httpchk GET /primary
   default-server check port 8008 inter 1s fall 2 rise 1 {options}
 """
 
 
 @contextmanager
-def haproxy(cluster: Cluster, host: str, *nodes: str, options: str = "") -> Iterator[str]:
+def haproxy(
+    cluster: Cluster, host: str, *nodes: str, options: str = "", port: int = 5000
+) -> Iterator[str]:
     """Run HAProxy on a host with a server for each of ``nodes``, and yield its connection string."""
     need("haproxy")
     hosts = cluster.hosts
     servers = (f"  server s{i} {hosts.addresses[node]}:5432\n" for i, node in enumerate(nodes))
-    hosts.put(host, "/etc/balancer.cfg", HAPROXY.format(options=options) + "".join(servers))
-    hosts.on(host, "systemd-run -qG -u balancer /usr/sbin/haproxy -db -f /etc/balancer.cfg")
-    login = f"postgresql://postgres:madeup@{hosts.addresses[host]}:5000/postgres"
+    name = f"balancer-{port}"
+    hosts.put(host, f"/etc/{name}", HAPROXY.format(options=options, port=port) + "".join(servers))
+    hosts.on(host, f"systemd-run -qG -u {name} /usr/sbin/haproxy -db -f /etc/{name}")
+    login = f"postgresql://postgres:madeup@{hosts.addresses[host]}:{port}/postgres"
     until(lambda: can_write(login), "a write through HAProxy")
     yield login
-    hosts.on(host, "systemctl stop balancer")
+    hosts.on(host, f"systemctl stop {name}")
 
 
 def can_write(login: str) -> bool:
@@ -281,3 +285,42 @@ def test_a_proxy_without_the_new_primary_accepts_no_write(cluster: Cluster) -> N
 
     with haproxy(cluster, other, old, new, other, options="on-marked-down shutdown-sessions"):
         assert [rule for rule in cluster.findings() if rule.startswith("proxy-")] == []
+
+
+def test_a_session_hangs_unless_the_proxy_closes_it(cluster: Cluster) -> None:
+    *_, host = nodes = cluster.settled()
+    cluster.tag(host, nofailover=True)  # a repeated drill must not silence the proxies' host
+    closing = "on-marked-down shutdown-sessions"
+    with (
+        haproxy(cluster, host, *nodes) as keeps,
+        haproxy(cluster, host, *nodes, options=closing, port=5001) as closes,
+        haproxy(cluster, host, *nodes, options=closing, port=5002),
+    ):
+        (item,) = cluster.findings()["proxy-keeps-sessions"].items
+        addresses = {"keeps": keeps, "closes": closes}
+        endpoints = {name: {"address": at, "write_rate": 4} for name, at in addresses.items()}
+        output = cluster.drill("silent-host", "-e", json.dumps({"raft_endpoints": endpoints}))
+    cluster.tag(host)
+    messages = [finding["message"] for finding in cluster.fleet.summary()["findings"]]
+    assert "port 5000" in item
+    assert [text.split()[1] for text in messages if "left an open session" in text] == ["keeps"]
+    assert f"the endpoint {cluster.hosts.addresses[host]}:5002 of HAProxy" in output.unwrapped
+    assert output.code == 0, output.text
+
+
+@pytest.mark.proves("all", "client-locked-out")
+def test_a_client_with_an_entry_only_on_the_primary_is_locked_out(cluster: Cluster) -> None:
+    old, new, other = cluster.settled()
+    with cluster.shop_admitted_on(old) as login:
+        with psycopg.connect(login):
+            finding = cluster.findings()["client-locked-out"]
+            assert (finding.critical, finding.nodes) == (True, cluster.nodes(new, other))
+            assert "--ignore-finding client-locked-out" in drill_switchover(cluster, new, code=2)
+        cluster.switch_over(new)
+        cluster.settled()
+        assert not can_write(login)
+
+    with cluster.shop_admitted_on(old, new, other) as login, psycopg.connect(login):
+        assert "client-locked-out" in cluster.audit().passed
+        cluster.switch_over(old)
+        until(lambda: can_write(login), "a write of the application")

@@ -5,9 +5,11 @@ from __future__ import annotations
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+import psycopg
 import yaml
 
 from tests.audit.helpers import findings_of
+from tests.products.background import repeating
 from tests.products.patroni.cluster import (
     CONFIG,
     CREATE_SLOT,
@@ -200,6 +202,23 @@ def test_a_replica_with_an_outdated_password(cluster: Cluster) -> None:
 
     assert (finding.items, finding.critical) == (("reports",), False)
     assert finding.nodes == cluster.nodes(primary, paused)
+
+
+def test_an_entry_of_pg_hba_that_only_the_primary_has(cluster: Cluster) -> None:
+    primary, prepared, unprepared = cluster.settled()
+
+    def connect_briefly(_step: int) -> bool:
+        with psycopg.connect(login, host=cluster.hosts.addresses[primary], port=5432) as connection:
+            return bool(connection.execute("SELECT pg_sleep(0.05)"))
+
+    with cluster.shop_admitted_on(primary, prepared) as login:
+        without_client = cluster.findings()
+        with repeating(connect_briefly):
+            with_client = cluster.findings("locked-out")
+    assert without_client["pg-hba-differs"].nodes == cluster.nodes(unprepared)
+    assert "client-locked-out" not in without_client
+    finding = with_client["client-locked-out"]
+    assert (finding.critical, finding.nodes) == (True, cluster.nodes(unprepared))
 
 
 def test_synchronous_mode_and_a_watchdog_leave_no_weakness(cluster: Cluster) -> None:

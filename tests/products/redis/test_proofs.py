@@ -97,6 +97,24 @@ def test_a_client_is_refused_after_a_failover_or_a_restart(redis: Cluster) -> No
     assert redis.run(redis.leader(), "set order 1") == "OK"
 
 
+@pytest.mark.proves("redis", "client-locked-out")
+def test_a_client_whose_user_is_disabled_works_only_until_a_failover(redis: Cluster) -> None:
+    hosts, (master, replica, _) = redis.hosts, redis.settle()
+    redis.everywhere(NEW_USER, "config rewrite")
+    hosts.on(
+        replica, f"systemd-run -q {APPLICATION} -h {hosts.addresses[master]} blpop nothing 100"
+    )
+    hosts.until(master, f"{CLI} client list | grep user=shop")
+    assert "client-locked-out" in redis.audit().passed
+    redis.everywhere("acl setuser shop off")
+    finding = redis.findings()["client-locked-out"]
+    assert (finding.critical, finding.items) == (True, (f"shop@{hosts.addresses[replica]}",))
+    assert "WRONGPASS" in hosts.on(replica, f"{APPLICATION} ping 2>&1 || true")
+    redis.everywhere(quoted(finding.fix, "ACL SETUSER", USER="shop"))
+    assert hosts.on(replica, f"{APPLICATION} ping") == "PONG"
+    assert "client-locked-out" not in redis.findings()
+
+
 @pytest.mark.proves("redis", "replica-would-evict")
 def test_a_promoted_replica_evicts_the_keys_of_its_master(redis: Cluster) -> None:
     def fill() -> None:

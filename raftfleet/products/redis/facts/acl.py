@@ -39,6 +39,39 @@ def unusable_users(
     ]
 
 
+def locked_out_clients(
+    clients: str, users: Mapping[str, str], unusable_users: Sequence[Sequence[str]]
+) -> list[Json] | None:
+    """Return the clients in the master's `CLIENT LIST` that could not log in to this server."""
+    logins = set()
+    for line in clients.splitlines():
+        fields = dict(word.partition("=")[::2] for word in line.split())
+        is_internal = "S" in fields.get("flags", "") or fields.get("name", "").startswith(
+            "sentinel-"
+        )
+        if "user" in fields and not is_internal:
+            logins.add((fields["addr"].rpartition(":")[0].strip("[]"), fields["user"]))
+    # A connection that has not logged in is listed as `default`, even if that user is disabled.
+    reasons = {
+        user: "is missing or disabled" for _, user in logins if user not in {*users, "default"}
+    }
+    reasons |= {user: reason for user, reason in unusable_users}  # noqa: C416 - the pairs are lists
+    remote = {login for login in logins if not re.match(r"127[.]|::1$|/", login[0])}
+    # A client that rotates its credentials keeps the connections of the former user for a while.
+    working = {address for address, user in remote if user in users and user not in reasons}
+    entries: list[Json] = [
+        {
+            "name": f"{user}@{address}",
+            "text": f"{user}@{address} is connected to the master, but here that user {reasons[user]}",
+            "cause": "account",
+            "certain": address not in working,
+        }
+        for address, user in sorted(remote)
+        if user in reasons
+    ]
+    return entries if remote else None
+
+
 def unsaved_users(
     users: Mapping[str, str],
     acl_file_users: Sequence[str] | None,
