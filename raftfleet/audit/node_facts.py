@@ -18,7 +18,6 @@ from raftfleet.journal.audit import Gap
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.playbook.templating.check_syntax import names_in
-from raftfleet.systems.capabilities.access import is_distant
 from raftfleet.systems.described.adapter import Described
 from raftfleet.systems.described.client import NodeClient, response_variables
 from raftfleet.systems.described.config_formats import options_in, parse_config, without_unset
@@ -31,7 +30,7 @@ from raftfleet.systems.queries import ProgramQuery, Response
 from raftfleet.systems.releases import version_number
 from raftfleet.systems.reported_settings import unreadable_in
 from raftfleet.util.clock import Deadline
-from raftfleet.util.threads import ThreadPool
+from raftfleet.util.threads import parallel_dict
 
 from . import host, keys
 from .expressions import internal_error, value_of
@@ -60,7 +59,7 @@ _SHOWN: Final = 160
 _HASH: Final = re.compile(r"[A-Za-z\d+/=]{32,}|[A-Za-z\d+/]{27}=")
 """A response can contain the hashes of passwords, and its excerpt is stored."""
 _CONCURRENT: Final = 6
-"""How many facts of a distant node are read at the same time."""
+"""How many facts of a node are read at the same time."""
 _UNDECIDED: Final = "the samples of a fact were inconclusive"
 
 
@@ -162,11 +161,8 @@ class NodeFacts:
                 lock.release()
 
     def outcomes(self, names: Sequence[str]) -> dict[str, Any]:
-        """Return the `outcome` of several facts. Those of a distant node are read concurrently."""
-        if not is_distant(self._access):
-            return {name: self.outcome(name) for name in names}
-        with ThreadPool(_CONCURRENT, "facts") as pool:
-            return dict(zip(names, pool.map(self.outcome, names), strict=True))
+        """Return the `outcome` of several facts, which are read concurrently."""
+        return parallel_dict(self.outcome, names, limit=_CONCURRENT)
 
     def sample(self, name: str) -> bool:
         """Read a fact with `until` unless it is decided, and return whether it is decided then."""

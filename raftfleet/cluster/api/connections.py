@@ -79,11 +79,6 @@ class NodeAccess:
         round_trip = self.transport.round_trip if self.transport else 0.0
         return round_trip if round_trip >= DISTANT else 0.0
 
-    @property
-    def is_distant(self) -> bool:
-        """Whether a round trip to the node's host takes longer than a typical request."""
-        return self.distance > 0
-
     def request(
         self,
         port: str,

@@ -18,7 +18,6 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from raftfleet.journal.values import GroupStatus, Role
-from raftfleet.systems.capabilities.access import is_distant
 from raftfleet.systems.protocol import AccessError
 from raftfleet.systems.queries import HttpQuery
 from raftfleet.util.threads import ThreadPool
@@ -227,7 +226,7 @@ class NodeView:
         That list can be slightly older than the status, so it is not cached. Reading it at every
         poll of a near member too was measured to cost the controller 23% more CPU time in `crash`.
         """
-        if self._is_learner or not is_distant(self._at):
+        if self._is_learner or not getattr(self._at, "distance", 0.0):
             return self._status(until), None
         with ThreadPool(1, "members") as pool:
             listing = pool.submit(read_members, self._at, timeout=_left(until))

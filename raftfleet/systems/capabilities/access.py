@@ -26,7 +26,6 @@ __all__ = [
     "Unknown",
     "UnsentError",
     "WriteOutcome",
-    "is_distant",
 ]
 
 
@@ -154,14 +153,6 @@ class Access(Protocol):
         ``timeout`` seconds. A failure of any other query is reported in its `Response.error`.
         """
         ...
-
-
-def is_distant(at: Access) -> bool:
-    """Return whether a node is so far away that independent requests should be sent concurrently.
-
-    Near a node, that would only cost threads and connections.
-    """
-    return getattr(at, "is_distant", False) is True
 
 
 @runtime_checkable

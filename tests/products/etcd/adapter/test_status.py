@@ -78,7 +78,7 @@ def test_a_distant_members_list_is_never_outdated_by_more_than_a_poll(at: At) ->
     adapter = Adapter()
     lists = ["members", "members-learner-unnamed"]
     node = at({STATUS: "status-e1", VARIABLES: "vars-e1", MEMBERS: lists})
-    node.is_distant = True
+    node.distance = 0.1
     views = [adapter.status(node, timeout=1)["raft"] for _ in lists]
     assert [len(view.learners) for view in views] == [0, 1]
     assert views[0].leader in {"e1", "e2", "e3"}
@@ -87,7 +87,7 @@ def test_a_distant_members_list_is_never_outdated_by_more_than_a_poll(at: At) ->
 def test_a_distant_learner_is_asked_for_the_members_on_its_client_port_only_once(at: At) -> None:
     adapter, answers = Adapter(), {"/members": "peer-members-at-learner", MEMBERS: "put-learner"}
     node = at({STATUS: "status-learner", VARIABLES: "vars-learner", **answers})
-    node.is_distant = True
+    node.distance = 0.1
     for _ in range(2):
         assert adapter.status(node, timeout=1)["raft"].learners == ("e4",)
     assert sum(MEMBERS in request[2] for request in node.requests) == 1
