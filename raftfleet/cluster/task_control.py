@@ -1,6 +1,6 @@
 """`TaskControl`, the interface of tasks and faults to a real cluster or to the model of a dry run.
 
-`raftfleet.cluster.Control` and `raftfleet.drills.plan.dry_run_cluster.DryRunCluster` both implement it, so
+`raftfleet.cluster.Control` and `raftfleet.drills.plan.control.DryRunControl` both implement it, so
 the type checker reports an operation that `--plan` cannot predict.
 """
 

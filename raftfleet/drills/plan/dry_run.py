@@ -16,12 +16,8 @@ from raftfleet.playbook import Engine, Options
 from raftfleet.playbook.engine.transports import NoTransport
 from raftfleet.util.record import Record
 
-from .dry_run_cluster import (
-    DryRunCluster,
-    DryRunModules,
-    PlanStep,
-    fresh_view,
-)
+from .control import DryRunControl
+from .dry_run_cluster import DryRunCluster, DryRunModules, PlanStep
 from .hazards import DryRunHazards, PlannedHazard
 from .other_clusters import DryRunOtherClusters
 from .planned_steps import PlannedSteps
@@ -237,21 +233,20 @@ def dry_run(
             to ask running nodes for the risks of maintenance. Otherwise no host is contacted.
     """
     system, nodes = session.fleet.system, session.nodes_as_started
-    view = view or fresh_view(system, nodes)
-    cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), lacks, seen)
-    cluster.watchdogs = session.watchdogs
+    cluster = DryRunCluster(system, nodes, view, seen)
+    control = DryRunControl(cluster, session.limited_nodes(), lacks, session.watchdogs)
     related = session.related
-    cluster.other_clusters = DryRunOtherClusters(
-        cluster, related.selected_name, related.topology, related.nodes_named
+    control.other_clusters = DryRunOtherClusters(
+        control, related.selected_name, related.topology, related.nodes_named
     )
     if supervised and any(is_supervised(supervisor_of(system, node, "")) for node in nodes):
         _add_supervision(cluster, session.control())
     # A plan for nodes that raftfleet deploys also has to work before their hosts exist.
     is_running = session.fleet.externally_managed or session.recorder.cluster_state.live()
     if supervised and is_running and system.maintenance:
-        cluster.operations.real = session.control().operations
+        control.operations.real = session.control().operations
     for step in steps:
-        yield _dry_run_step(session, step, cluster)
+        yield _dry_run_step(session, step, control)
 
 
 def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
@@ -265,9 +260,8 @@ def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
         other = control.dependent_nodes.neighbour()
         if other is None:
             return None
-        system, nodes = other.cluster.system, other.cluster.nodes
-        planned = DryRunCluster(system, nodes, fresh_view(system, nodes))
-        planned.hazards = DryRunHazards(other.cluster.name, cluster.hazards.events)
+        hazards = DryRunHazards(other.cluster.name, cluster.hazards.events)
+        planned = DryRunCluster(other.cluster.system, other.cluster.nodes, hazards=hazards)
         planned.supervision.nodes = other.cluster.supervision()
         planned.supervision.neighbour = lambda: cluster
         return planned
@@ -278,15 +272,15 @@ def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
         cluster.supervision.warn(warning)
 
 
-def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRun:
-    before = len(cluster.steps)
+def _dry_run_step(session: Session, step: Step, control: DryRunControl) -> DryRun:
+    cluster, before = control.model, len(control.model.steps)
     cluster.hazards.events.clear()
     results: list[TaskResult] = []
     failures: list[str] = []
     names: dict[int, str] = {}
     skipped: dict[str, str] = {}
     limits: list[tuple[str, float, str]] = []
-    cluster.inconclusive_reasons, cluster.refused, cluster.upgrades.one_way = [], None, ""
+    cluster.inconclusive_reasons, cluster.refused, control.upgrades.one_way = [], None, ""
 
     def record(event: Event) -> None:
         if isinstance(event, TaskResult):
@@ -302,15 +296,15 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
 
     def steps(drill: Declaration) -> PlannedSteps:
         limits.extend((key, drill.budget[key], source) for key, source in drill.stated.items())
-        return PlannedSteps(drill, cluster, partial(session.features.plan, cluster, drill))
+        return PlannedSteps(drill, control, partial(session.features.plan, cluster, drill))
 
     target = DrillTarget(cluster.system, cluster.nodes, steps)
     extensions = {"drill": DrillExtension(lambda: target, *session.limits, session.misnamed_limits)}
     stub = partial(DryRunModules, cluster=cluster)
     engine = Engine(
-        session.load_stubbed(step.path, lambda: cluster, extensions, stub),
+        session.load_stubbed(step.path, lambda: control, extensions, stub),
         session.inventory,
-        session.dry_run_options(step.extra_vars, cluster.variables),
+        session.dry_run_options(step.extra_vars, control.variables),
         transports=lambda host, **_: cast("Transport", NoTransport(host.name)),
         record=record,
         clock=session.clock,
@@ -328,10 +322,10 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
         exit_code=code,
         skipped=skipped,
         refused=cluster.refused if failures else None,
-        one_way=cluster.upgrades.one_way,
+        one_way=control.upgrades.one_way,
         inconclusive_reasons=cluster.inconclusive_reasons,
         side_effects=cluster.supervision.take_effects(),
-        hashing=cluster.hashing,
+        hashing=control.writes.hashing,
         hazards=tuple(cluster.hazards.events),
         limits=tuple(dict.fromkeys(limits)),
         write_loss=tuple(write_loss_warnings(cluster.hazards.events, *allowed_losses)),

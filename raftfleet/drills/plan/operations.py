@@ -2,62 +2,36 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from raftfleet.journal.audit import Hazard
 from raftfleet.util.reasons import Cause, Reason, causes_of
 
-from .waits import USUAL
-
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from raftfleet.cluster import RaftView
     from raftfleet.cluster.membership.operations import Conditional, Operations
     from raftfleet.systems.protocol import MaintenanceOperation, Switchover
 
-    from .hazards import DryRunHazards
+    from .dry_run_cluster import DryRunCluster
 
 __all__ = ["DryRunOperations"]
-
-
-class _Cluster(Protocol):
-    """The attributes of `DryRunCluster` that `DryRunOperations` needs."""
-
-    view: RaftView
-    wait_timeout: float
-    reaction: float
-    hazards: DryRunHazards
-
-    def note(
-        self,
-        host: str,
-        does: str,
-        worst: float = 0.0,
-        undo: str = "",
-        *,
-        usual: float = USUAL,
-        **more: Any,
-    ) -> None: ...
 
 
 class DryRunOperations:
     """Records each switchover and maintenance command of a dry run as a step of the plan.
 
-    It has the same interface as `raftfleet.cluster.membership.operations.Operations`. ``warn`` adds a warning
-    to the plan. If the attribute ``real`` is set, the nodes are queried for the risks of commands.
+    It has the same interface as `raftfleet.cluster.membership.operations.Operations`. If
+    the attribute ``real`` is set, the nodes are queried for the risks of commands.
     """
 
-    def __init__(self, cluster: _Cluster, warn: Callable[[str], None]) -> None:
+    def __init__(self, cluster: DryRunCluster) -> None:
         self._cluster = cluster
-        self._warn = warn
+        self._warn = cluster.supervision.warn
         self.real: Operations | None = None
 
-    def why_unavailable(self, command: Conditional, node: str) -> str:
+    def why_unavailable(self, _command: Conditional, _node: str) -> str:
         """Return "", because a dry run assumes that every node can run every command."""
-        del command, node
         return ""
 
     def why_unsafe(self, operation: MaintenanceOperation, node: str, *, during_fault: bool) -> str:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.cluster.related.other_clusters import OtherClusters
 
-from .dry_run_cluster import DryRunCluster, fresh_view
+from .control import DryRunControl
+from .dry_run_cluster import DryRunCluster
 from .hazards import DryRunHazards
 
 if TYPE_CHECKING:
@@ -29,10 +31,9 @@ class _OtherCluster(DryRunCluster):
     def __init__(
         self, name: str, system: System, nodes: Sequence[Node], main: DryRunCluster
     ) -> None:
-        super().__init__(system, nodes, fresh_view(system, nodes))
+        super().__init__(system, nodes, hazards=DryRunHazards(name, main.hazards.events))
         self._name = name
         self._main = main
-        self.hazards = DryRunHazards(name, main.hazards.events)
 
     def note(self, host: str, does: str, worst: float = 0.0, undo: str = "", **more: Any) -> None:
         """Add an action on this other cluster to the dry run's plan.
@@ -45,7 +46,7 @@ class _OtherCluster(DryRunCluster):
         self._main.note(f"{host} ({self._name})", does, worst, undo, **more)
 
 
-class DryRunOtherClusters(OtherClusters[DryRunCluster]):
+class DryRunOtherClusters(OtherClusters[DryRunControl]):
     """The other clusters of the inventory in a dry run. All their nodes are assumed to be up.
 
     ``nodes_of`` returns the product adapter and the nodes of a cluster, given its name.
@@ -53,27 +54,24 @@ class DryRunOtherClusters(OtherClusters[DryRunCluster]):
 
     def __init__(
         self,
-        cluster: DryRunCluster,
+        control: DryRunControl,
         name: str,
         topology: Callable[[], Topology],
         nodes_of: Callable[[str], tuple[System, Sequence[Node]]],
     ) -> None:
-        simulated: dict[str, DryRunCluster] = {}
+        @cache
+        def simulate(other: str) -> DryRunControl:
+            return DryRunControl(_OtherCluster(other, *nodes_of(other), control.model))
 
-        def simulate(other: str) -> DryRunCluster:
-            if other not in simulated:
-                simulated[other] = _OtherCluster(other, *nodes_of(other), cluster)
-            return simulated[other]
-
-        super().__init__(cluster, name, topology, simulate, is_real=False)
-        self._cluster = cluster
+        super().__init__(control, name, topology, simulate, is_real=False)
+        self._main = control
 
     def prepare(self, cluster: str, nodes: Collection[str], uses: Collection[str]) -> None:
         """Do nothing, because a dry run does not query the other clusters."""
 
     def refuse(self, error: TaskError) -> None:
         """Record in the dry run that a fault would be refused for breaking a quorum. Raise ``error``."""
-        self._cluster.refused = self._cluster.refused or error
+        self._main.model.refused = self._main.model.refused or error
         raise error
 
     def stops_dependents(self, cluster: str, node: str, signal: str) -> bool:
@@ -90,11 +88,13 @@ class DryRunOtherClusters(OtherClusters[DryRunCluster]):
     def begin_dcs_outage(self, nodes: Sequence[str]) -> None:
         """Simulate that these nodes are unavailable because their DCS (lock store) lost its quorum."""
         does = dict.fromkeys(nodes, "its DCS has no quorum")
-        self._cluster.inject(FaultPlan(_DCS_OUTAGE, "lose-store", (*nodes,), "", {}, does=does))
+        self._main.host_faults.inject(
+            FaultPlan(_DCS_OUTAGE, "lose-store", (*nodes,), "", {}, does=does)
+        )
 
     def await_recovery(self, cluster: str) -> None:
         """Record a dry-run step that waits until another cluster is healthy again."""
-        self._cluster.waits.until(f"{cluster} has recovered", None)
+        self._main.waits.until(f"{cluster} has recovered", None)
 
     def restore_coordinators(self) -> None:
         """Simulate undoing the faults in the clusters that elect the tested cluster's leader.
@@ -103,4 +103,4 @@ class DryRunOtherClusters(OtherClusters[DryRunCluster]):
         """
         if self._undos:
             self._undo(self.coordinators)
-            self._cluster.undo(_DCS_OUTAGE, self._cluster.view.nodes)
+            self._main.host_faults.undo(_DCS_OUTAGE, self._main.view.nodes)

@@ -5,9 +5,10 @@ from __future__ import annotations
 from contextlib import contextmanager, nullcontext
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.faults import undo
 from raftfleet.workload.participants import Participants
 
-from .dry_run_cluster import WRITE_TIMEOUT
+from .writes import WRITE_TIMEOUT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
 
     from raftfleet.drills.declaration import Declaration
 
-    from .dry_run_cluster import DryRunCluster
+    from .control import DryRunControl
 
 __all__ = ["PlannedSteps"]
 
@@ -32,23 +33,22 @@ class PlannedSteps:
     def __init__(
         self,
         drill: Declaration,
-        cluster: DryRunCluster,
+        control: DryRunControl,
         join: Callable[[], Participants] = Participants,
     ) -> None:
         self.drill = drill
-        self._cluster = cluster
+        self._control, self._cluster = control, control.model
         self._join = join
-        self._writes = not drill.why_no_writes(cluster.system) and cluster.system.writes is not None
+        self._writes = not drill.why_no_writes(control.system) and control.system.writes is not None
 
     @contextmanager
     def prepared(self) -> Iterator[str]:
         """Mark the following steps as part of a drill."""
-        cluster = self._cluster
-        cluster.in_drill, cluster.verification = True, self.drill.verification
+        self._control.in_drill, self._control.writes.verification = True, self.drill.verification
         try:
             yield ""
         finally:
-            cluster.in_drill = False
+            self._control.in_drill = False
 
     def admit(self) -> str:
         """Describe the wait for a healthy cluster."""
@@ -62,7 +62,7 @@ class PlannedSteps:
 
     def join(self) -> Participants:
         """Return the features' participants, and make them available to the drill's tasks."""
-        participants = self._cluster.participants = self._join()
+        participants = self._control.writes.participants = self._join()
         return participants
 
     def sampling(self) -> AbstractContextManager[None]:
@@ -80,26 +80,28 @@ class PlannedSteps:
             return
         generated = cluster.system.fast_writes and rates.generated
         entries = rates.entries or (0 if generated else (cluster.system.writes.log_keeps or 0) // 2)
-        cluster.remaining_budget = entries or None
+        self._control.writes.remaining_budget = entries or None
         limit = f", at most {entries} entries while a node is down" if entries else ""
         does = f"write {rates.total:g} times a second through every node{limit}"
         summary = f"start writing test keys, {rates.total:g} times a second"
-        undo = "removed at the end, unless keep_data is set"
-        cluster.note("all", does, _FIRST_WRITES, undo, summary=summary)
+        removal = "removed at the end, unless keep_data is set"
+        cluster.note("all", does, _FIRST_WRITES, removal, summary=summary)
 
     def run_tasks(self, tasks: Callable[[], None]) -> str:
         """Describe the tasks. The plan continues even if they would make the drill inconclusive."""
         drill = self.drill
-        with self._cluster.drill_safety(
+        with self._control.drill_safety(
             guarded=not drill.allow_quorum_loss, undoes_faults=drill.leaves != "down"
         ):
             tasks()
-            self._cluster.triggers.cancel()
+            self._control.triggers.cancel()
         return ""
 
     def heal(self) -> str:
         """Describe how the remaining faults are undone."""
-        self._cluster.heal()
+        self._control.triggers.cancel()
+        self._control.host_faults.undo_all()
+        undo(self._control)
         return ""
 
     def observe(self) -> None:
@@ -118,8 +120,8 @@ class PlannedSteps:
     def read_back(self) -> None:
         """Describe the verification of the writes."""
         if self._writes:
-            self._cluster.read_back(None)
-            self._cluster.participants.read_back()
+            self._control.writes.read_back(None)
+            self._control.writes.participants.read_back()
 
     def collect_logs(self) -> None:
         """Describe the collection of the logs."""
@@ -133,8 +135,8 @@ class PlannedSteps:
 
     def forget(self) -> None:
         """Describe the removal of the test keys."""
-        self._cluster.participants = Participants()
-        self._cluster.remaining_budget = None
+        self._control.writes.participants = Participants()
+        self._control.writes.remaining_budget = None
         if self._writes and not self.drill.keep_data:
             does = "remove the test keys"
             self._cluster.note("all", does, WRITE_TIMEOUT, summary=does, closing=True)

@@ -2,35 +2,21 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any
 
 from raftfleet.cluster import in_words, possible
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
 
-    from raftfleet.cluster import RaftView
-
-    from .hazards import DryRunHazards
+    from .dry_run_cluster import DryRunCluster
 
 __all__ = ["DryRunTriggers"]
 
 
-class _Cluster(Protocol):
-    """The attributes of `DryRunCluster` that `DryRunTriggers` needs."""
-
-    view: RaftView
-    wait_timeout: float
-    moment: tuple[str, str] | None
-    hazards: DryRunHazards
-
-    def note(self, host: str, does: str, worst: float = 0.0) -> None: ...
-    def elect(self) -> None: ...
-
-
 class _Trigger:
     def __init__(
-        self, cluster: _Cluster, condition: str, who: str | Sequence[str], within: float
+        self, cluster: DryRunCluster, condition: str, who: str | Sequence[str], within: float
     ) -> None:
         self._cluster = cluster
         self._condition = condition
@@ -69,9 +55,8 @@ class DryRunTriggers:
     It replaces `raftfleet.cluster.triggers.Triggers` in a dry run.
     """
 
-    def __init__(self, cluster: _Cluster) -> None:
+    def __init__(self, cluster: DryRunCluster) -> None:
         self._cluster = cluster
-        self._armed = ""
         self._beside: list[Callable[[], Any]] = []
 
     @property
@@ -80,7 +65,7 @@ class DryRunTriggers:
 
         A dry run cannot predict the target or timing of such a fault.
         """
-        return bool(self._armed)
+        return bool(self._cluster.background_fault)
 
     def arm(
         self, fault: str, condition: str, who: str | Sequence[str], within: float | None
@@ -93,7 +78,9 @@ class DryRunTriggers:
         possible(self._cluster.view, who)
         seconds = self._cluster.wait_timeout if within is None else within
         trigger = _Trigger(self._cluster, condition, who, seconds)
-        self._armed = f"{fault} is injected in the background as soon as {trigger.what}"
+        self._cluster.background_fault = (
+            f"{fault} is injected in the background as soon as {trigger.what}"
+        )
         return trigger
 
     def run_in_background(self, work: Callable[[], Any]) -> None:
@@ -101,7 +88,7 @@ class DryRunTriggers:
 
         The function ``work`` simulates the injection. It is called later, by the `results` method.
         """
-        self._cluster.note("all", self._armed)
+        self._cluster.note("all", self._cluster.background_fault)
         self._beside.append(work)
 
     def results(self) -> list[Any]:

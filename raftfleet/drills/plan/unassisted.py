@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster import start_timeout
 from raftfleet.cluster.process.reboots import LONGEST_BOOT
 from raftfleet.journal.audit import Hazard
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from raftfleet.cluster import RaftView
-    from raftfleet.cluster.related.other_clusters import OtherClusters
-
-    from .hazards import DryRunHazards
+    from .dry_run_cluster import DryRunCluster
 
 __all__ = ["DryRunUnassisted"]
 
@@ -23,20 +20,11 @@ _USUAL_RESTART: Final = 3.0
 _USUAL_BOOT: Final = 60.0
 
 
-class _Cluster(Protocol):
-    """The attributes of `DryRunCluster` that `DryRunUnassisted` needs."""
-
-    view: RaftView
-    hazards: DryRunHazards
-    other_clusters: OtherClusters[Any]
-
-
 class DryRunUnassisted:
     """Has the same interface as `raftfleet.cluster.process.unassisted.Unassisted`."""
 
-    def __init__(self, cluster: _Cluster) -> None:
-        self._cluster = cluster
-        self.is_active = False
+    def __init__(self, cluster: DryRunCluster, named: Callable[[str], DryRunCluster]) -> None:
+        self._cluster, self._named = cluster, named
 
     @contextmanager
     def incident(
@@ -51,15 +39,16 @@ class DryRunUnassisted:
 
         A leader can return before it is replaced. With ``allow_data_loss``, that is no hazard.
         """
-        main, self.is_active = self._cluster, True
+        main = self._cluster
+        main.is_unassisted = True
         try:
             yield []
         finally:
-            self.is_active = False
-        if set(main.view.down).isdisjoint(nodes.get(main.other_clusters.name, ())):
+            main.is_unassisted = False
+        if not any({*main.view.down} & {*nodes[n]} for n in nodes if self._named(n) is main):
             return
         for name, its_nodes in nodes.items():
-            cluster = main.other_clusters.control(name)
+            cluster = self._named(name)
             default = start_timeout(cluster.system, cluster.nodes) or cluster.wait_timeout
             worst = (default if timeout is None else timeout) + LONGEST_BOOT * (kind != "crash")
             for node in its_nodes if cluster is not main else ():

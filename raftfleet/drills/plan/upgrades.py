@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from raftfleet.cluster import no_way_back
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Callable, Collection
 
-    from raftfleet.cluster import RaftView
-    from raftfleet.systems import Node, System
-
+    from .dry_run_cluster import DryRunCluster
     from .waits import DryRunWaits
 
 __all__ = ["DryRunUpgrades"]
@@ -23,29 +21,18 @@ _INSTALL_USUAL = 2.0
 """The worst-case and typical seconds for installing a binary."""
 
 
-class _Cluster(Protocol):
-    """The attributes of `DryRunCluster` that `DryRunUpgrades` needs."""
-
-    system: System
-    nodes: tuple[Node, ...]
-    view: RaftView
-    waits: DryRunWaits
-
-    def node(self, name: str) -> Node: ...
-    def note(self, host: str, does: str, worst: float = 0.0, *, usual: float = 0.0) -> None: ...
-    def start(self, names: Sequence[str]) -> tuple[str, ...]: ...
-
-
 class DryRunUpgrades:
     """Simulates node upgrades and rollbacks in a dry run, in place of `cluster.upgrades.Upgrades`.
 
     ``one_way`` holds a warning for the user if the upgrade could not be rolled back.
     """
 
-    def __init__(self, cluster: _Cluster, versions: dict[str, str]) -> None:
-        self._cluster = cluster
-        self._versions = versions
-        self._before = dict(versions)
+    def __init__(
+        self, cluster: DryRunCluster, waits: DryRunWaits, start: Callable[[list[str]], object]
+    ) -> None:
+        self._cluster, self._waits, self._start = cluster, waits, start
+        self._versions = {n.name: cluster.seen.node(n.name).version for n in cluster.nodes}
+        self._before = dict(self._versions)
         self._under_way: dict[str, str] = {}
         self.one_way = ""
 
@@ -91,9 +78,9 @@ class DryRunUpgrades:
         cluster = self._cluster
         what = "the previous binary or settings" if back else "the new binary or settings"
         cluster.note(name, f"install {what}", _INSTALL_WORST, usual=_INSTALL_USUAL)
-        cluster.start([name])
-        cluster.waits.converged(None, [name])
-        cluster.waits.agreement()
+        self._start([name])
+        self._waits.converged(None, [name])
+        self._waits.agreement()
         self._versions[name] = version = self._under_way.pop(name, "")
         others = tuple(node for node in cluster.view.upgraded if node != name)
         cluster.view = replace(cluster.view, upgraded=others if back else (*others, name))

@@ -2,30 +2,16 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
+
+from .dry_run_cluster import USUAL
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.cluster import RaftView
+    from .dry_run_cluster import DryRunCluster
 
-__all__ = ["USUAL", "DryRunWaits"]
-
-USUAL = 0.5
-"""The typical duration of a step, in seconds."""
-
-
-class _Cluster(Protocol):
-    """The attributes of `DryRunCluster` that `DryRunWaits` needs."""
-
-    view: RaftView
-    wait_timeout: float
-    reaction: float
-
-    def note(
-        self, host: str, does: str, worst: float = 0.0, *, usual: float = USUAL, summary: str = ""
-    ) -> None: ...
-    def elect(self) -> None: ...
+__all__ = ["DryRunWaits"]
 
 
 class DryRunWaits:
@@ -34,7 +20,7 @@ class DryRunWaits:
     It has the same interface as `raftfleet.cluster.waits.Waits`.
     """
 
-    def __init__(self, cluster: _Cluster) -> None:
+    def __init__(self, cluster: DryRunCluster) -> None:
         self._cluster = cluster
 
     def until(
