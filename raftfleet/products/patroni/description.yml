@@ -363,7 +363,7 @@ logs:
     shutdown_requested: received fast shutdown request
     terminating: database system is shut down
   harmless:
-    - cannot execute \w+ in a read-only transaction       # drills write through replicas too
+    - cannot execute .+ in a read-only transaction        # drills write through replicas too
     - the database system is (starting up|shutting down|not yet accepting connections)
     - terminating (connection|walreceiver process) due to administrator command    # a clean shutdown
     - canceling authentication due to timeout
