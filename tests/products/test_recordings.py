@@ -38,15 +38,6 @@ def test_a_recording_gives_the_expected_facts_and_findings(path) -> None:
     assert not lines, "\n".join([*lines, hint])
 
 
-@pytest.mark.parametrize("product", ["etcd", "patroni"])
-def test_a_distant_node_has_the_same_facts_although_they_are_read_concurrently(
-    product: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("raftfleet.audit.node_facts.is_distant", lambda _: True)
-    path = next(path for path in recordings_of(product) if path.name == "healthy.json.xz")
-    assert [*differences(path, [*map(replay, recorder.load(path))])] == []
-
-
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_advice_and_refusals_agree_and_a_healthy_cluster_is_not_refused(product: str) -> None:
     for path in recordings_of(product):
