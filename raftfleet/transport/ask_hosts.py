@@ -7,13 +7,14 @@ the slowest successful connection. No host is abandoned until at least one conne
 
 from __future__ import annotations
 
-import threading
-from typing import TYPE_CHECKING, Final, Generic, TypeVar
+import math
+from concurrent.futures import FIRST_COMPLETED, wait
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.transport.fleet import FORKS
 from raftfleet.transport.wrapper import WrappedTransport
-from raftfleet.util.threads import submit
+from raftfleet.util.threads import ThreadPool, catching
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -53,12 +54,35 @@ def ask_all(
     whichever is longer. The abandoned attempt continues in the background. ``ask`` has no time
     limit.
     """
-    parallel_query = _ParallelQuery(reach, ask, clock, hosts)
-    for _ in range(min(max_parallel, len(hosts))):
-        submit("ask hosts", parallel_query.work)  # it hands every error to `take_results`
-    while parallel_query.open:
-        yield from parallel_query.take_results()
-        yield from parallel_query.abandon_unresponsive(timeout)
+    connecting: dict[str, float] = {}  # when each pending connection attempt started
+    durations: list[float] = []
+
+    def query(host: str) -> T:
+        began = connecting[host] = clock.monotonic()
+        try:
+            reach(host)
+        finally:
+            connecting.pop(host, None)
+        durations.append(clock.monotonic() - began)
+        return ask(host)
+
+    pool = ThreadPool(max_parallel, "ask hosts")
+    pending = {pool.submit(catching(RaftfleetError, query), host): host for host in hosts}
+    while pending:
+        for future in wait(pending, _POLL_INTERVAL, FIRST_COMPLETED).done:
+            yield pending.pop(future), future.result()
+        limit = max(timeout, _SLOWDOWN_FACTOR * max(durations, default=math.inf))
+        for future, host in [*pending.items()]:
+            if (waited := clock.monotonic() - connecting.get(host, math.inf)) > limit:
+                yield pending.pop(future), _unresponsive(host, waited)
+
+
+def _unresponsive(host: str, waited: float) -> UnreachableError:
+    return UnreachableError(
+        f"{host} does not answer: no connection after {waited:.1f} s, although other hosts have connected",
+        hint="check that the host is up and sshd is running. If the host is only slow, raise "
+        "the timeout with -T SECONDS",
+    )
 
 
 class UnreachableTransport(WrappedTransport):
@@ -71,83 +95,3 @@ class UnreachableTransport(WrappedTransport):
     def _using(self, use: TransportCall) -> AbstractContextManager[None]:
         del use
         raise type(self._error)(self._error.as_reason(), hint=self._error.hint)
-
-
-class _ParallelQuery(Generic[T]):
-    """The shared state of one query that is sent to several hosts in parallel."""
-
-    def __init__(
-        self,
-        reach: Callable[[str], object],
-        ask: Callable[[str], T],
-        clock: Clock,
-        hosts: Sequence[str],
-    ) -> None:
-        self.open = set(hosts)
-        self._reach = reach
-        self._ask = ask
-        self._clock = clock
-        self._changed = threading.Condition()
-        self._queue = list(hosts)[::-1]
-        self._began: dict[str, float] = {}  # when each pending connection attempt started
-        self._slowest: float | None = None
-        self._results: dict[str, T | Exception] = {}
-
-    def work(self) -> None:
-        """Connect to and query hosts from the queue until it is empty."""
-        while True:
-            with self._changed:
-                if not self._queue:
-                    return
-                host = self._queue.pop()
-                self._began[host] = self._clock.monotonic()
-            result: T | Exception
-            try:
-                self._reach(host)
-                with self._changed:
-                    took = self._clock.monotonic() - self._began.pop(host)
-                    self._slowest = max(took, self._slowest or 0.0)
-                result = self._ask(host)
-            except Exception as error:  # noqa: BLE001 - re-raised in the caller's thread
-                result = error
-            with self._changed:
-                self._began.pop(host, None)
-                self._results[host] = result
-                self._changed.notify_all()
-
-    def take_results(self) -> Iterator[tuple[str, T | RaftfleetError]]:
-        """Yield (host, result) for each finished query, waiting up to 0.1 s if there is none."""
-        with self._changed:
-            if not self._results:
-                self._clock.wait(self._changed, _POLL_INTERVAL)
-            results, self._results = self._results, {}
-        for host in results.keys() & self.open:
-            self.open.discard(host)
-            result = results[host]
-            if isinstance(result, Exception) and not isinstance(result, RaftfleetError):
-                raise result
-            yield host, result
-
-    def abandon_unresponsive(self, timeout: float) -> Iterator[tuple[str, UnreachableError]]:
-        """Stop waiting for hosts that take too long to connect, and yield (host, error) for each.
-
-        The limit is ``timeout`` seconds or three times the slowest successful connection, whichever
-        is longer. There is no limit until one host has connected.
-        """
-        with self._changed:
-            if self._slowest is None:
-                return
-            now, limit = self._clock.monotonic(), max(timeout, _SLOWDOWN_FACTOR * self._slowest)
-            waited = {host: now - self._began[host] for host in self.open & self._began.keys()}
-            late = sorted(host for host, seconds in waited.items() if seconds > limit)
-        for host in late:
-            self.open.discard(host)
-            yield (
-                host,
-                UnreachableError(
-                    f"{host} does not answer: no connection after {waited[host]:.1f} s, although other "
-                    "hosts have connected",
-                    hint="check that the host is up and sshd is running. If the host is only slow, raise "
-                    "the timeout with -T SECONDS",
-                ),
-            )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from abc import abstractmethod
 from concurrent.futures import Future, wait
 from contextlib import suppress
@@ -10,6 +9,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 
 from raftfleet.systems.client import Client
 from raftfleet.systems.protocol import Refused, UnsentError
+from raftfleet.util.threads import submit
 
 from .settings import connect_timeout, describe
 
@@ -152,13 +152,4 @@ class LibraryClient(Client, Generic[Connection]):
 
 def in_background(function: Callable[[], T]) -> Future[T]:
     """Call a function in a daemon thread. An executor's threads would delay the program's exit."""
-    future: Future[T] = Future()
-
-    def run() -> None:
-        try:
-            future.set_result(function())
-        except BaseException as error:  # noqa: BLE001 - raised again by `Future.result`
-            future.set_exception(error)
-
-    threading.Thread(target=run, name="driver", daemon=True).start()
-    return future
+    return submit("driver", function)
