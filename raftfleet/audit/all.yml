@@ -488,6 +488,21 @@ rules:
       node-loss: General.vital_links(items)
       failover: General.vital_links(items)
 
+  peers-refused:
+    about: >-
+      A setting of a node, such as Redis's protected mode, refuses connections from all other hosts, and so from its peers. That is
+      critical if at most one node accepts them.
+    kind: role
+    applies: peer_refusals
+    for_each: peer_refusals
+    nodes: items | map(attribute='name') | unique
+    critical: affected | length >= cluster_size - 1
+    evidence: "{{ item.name }} replies to other hosts: {{ item.reply }}"
+    consequence: the peers cannot connect to these nodes, so they cannot make one of them the leader or follow it
+    fix: "{{ items | map(attribute='fix') | unique | join('. Also, ') }}"
+    refuses:
+      failover: affected | length >= cluster_size - 1
+
   cannot-rejoin:
     about: New connections fail between a node and all its peers, or a service that its start needs. Only open connections keep it in the cluster.
     kind: restart

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 import msgspec
@@ -11,6 +12,7 @@ from raftfleet.cluster.inspection.tunable_settings import tunable_settings
 from raftfleet.domain.recommendations import from_configuration
 from raftfleet.journal.audit import ClusterFacts, Facts
 from raftfleet.journal.definitions import Definitions
+from raftfleet.journal.diagnosis import merged
 from raftfleet.journal.masking import masked_value
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems.facts.unknown import UnknownFactError
@@ -51,6 +53,7 @@ _PARALLEL: Final = 64
 _LONGEST_SAMPLING: Final = 90.0
 _SAMPLING_PERIODS: Final = (0.1, 2.0)
 _ALWAYS_STORED: Final = keys.CLUSTER_FACTS.keys() - {"in_drill", "in_procedure", "own_key_names"}
+_REFUSALS: Final = "peer_refusals"
 _OWN: Final = "own_cluster"
 _ACCOUNTS: Final = "differing_accounts"
 _STATE_BYTES: Final = 970_000
@@ -135,6 +138,10 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
             if facts.get("declared_zone") and isinstance(facts.get("zone"), UnknownFactError):
                 facts["zone"] = facts["declared_zone"]
     versions = sorted({v for node in nodes if rules.names and (v := _known(node, "version"))})
+    # A node that is down is a finding, not a failure of the audit.
+    expected = [node for node in nodes if _is_expected(node)]
+    diagnoses = merged(chain(*parallel_map(NodeFacts.diagnoses, expected, limit=_PARALLEL)))
+    refusals = _on_each(nodes, NodeFacts.peer_refusals) if _uses(rules, _REFUSALS) else []
     collected = ClusterFacts(
         cluster=target.name,
         system=cluster.system.name,
@@ -143,25 +150,21 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
         shared=_facts({k: v for k, v in shared.items() if k in needed or k in _ALWAYS_STORED}),
         nodes={node.node.name: _facts(facts) for node, facts in zip(nodes, values, strict=True)},
         accepted=target.accepted,
-        # A node that is down is a finding, not a failure of the audit.
-        errors=masked_value(
-            (
-                *target.missing,
-                *(n.error for n in nodes if n.error and _known(n, "running") is not False),
-            )
-        ),
+        errors=masked_value((*target.missing, *(node.error for node in expected if node.error))),
         settings={
             node.node.name: node_settings(cluster.system, rules, node)
             for node in nodes
             if not rules.is_subset
         },
-        denials=masked_value(_denials(nodes)),
+        denials=masked_value(tuple(str(d.text) for d in diagnoses if d.is_of_login)),
+        diagnoses=masked_value(diagnoses),
+        peer_refusals=masked_value((*chain(*refusals),)),
     )
-    probes_clients = any(UNREACHABLE in text for r in rules.rules.values() for text in r.texts)
+    probes_clients, is_denied = _uses(rules, UNREACHABLE), any(node.is_denied for node in nodes)
     collected = msgspec.structs.replace(
         collected,
         replicas=_replicas(target, rules, nodes, shared),
-        unlisted=None if collected.denials else target.unlisted(_statuses(nodes)),
+        unlisted=None if is_denied else target.unlisted(_statuses(nodes)),
         client_probes=probe_client_addresses(nodes, target.clients) if probes_clients else None,
     )
     if not rules.reads_data:
@@ -323,12 +326,13 @@ def _statuses(nodes: Sequence[NodeFacts]) -> dict[str, GroupStatus]:
     return {node.node.name: node.status for node in nodes if node.status}
 
 
-def _denials(nodes: Sequence[NodeFacts]) -> tuple[str, ...]:
-    texts = dict.fromkeys(text for node in nodes for text in node.denials)
-    return tuple(
-        f"{', '.join(node.node.name for node in nodes if text in node.denials)}: {text}"
-        for text in texts
-    )
+def _is_expected(node: NodeFacts) -> bool:
+    """Return whether a node should have responded, because it is not known to be down."""
+    return not node.error or _known(node, "running") is not False
+
+
+def _uses(rules: RuleSet, derived_fact: str) -> bool:
+    return any(derived_fact in text for rule in rules.rules.values() for text in rule.texts)
 
 
 def _on_each(nodes: Sequence[NodeFacts], read: Callable[[NodeFacts], Any]) -> list[Any]:

@@ -28,6 +28,7 @@ def with_derived(facts: ClusterFacts) -> Facts:
     if (unlisted := facts.unlisted) is not None:
         texts = {"problem": unlisted.problem, "advice": unlisted.advice}
         values["unlisted_members"] = {"names": [*unlisted.names], **texts}
+    values["peer_refusals"] = _peer_refusals(facts)
     values["separate_clusters"] = _separate_clusters(facts)
     values["drift"] = _drift(facts)
     if not values["drift"] and (why := _first_unknown(facts, "shared_settings")):
@@ -62,6 +63,16 @@ def _non_voters(facts: ClusterFacts) -> list[str]:
     if not voters <= facts.nodes.keys():  # such a voter can be a listed node whose ID is unknown
         return []
     return [n for n, node in facts.nodes.items() if n not in voters and node.values.get("running")]
+
+
+def _peer_refusals(facts: ClusterFacts) -> list[dict[str, str]]:
+    """Return the refusals of other hosts, unless all peers share a host and so can be exempt."""
+    machines = {node.values.get("machine", name) for name, node in facts.nodes.items()}
+    return [
+        {"name": refusal.node, "reply": refusal.reply, "fix": refusal.fix}
+        for refusal in facts.peer_refusals
+        if len(machines) > 1
+    ]
 
 
 def _separate_clusters(facts: ClusterFacts) -> list[str]:

@@ -263,6 +263,7 @@ DERIVED_FACTS: Final = {
     "stranded_nodes": "Each node whose links for one purpose all fail, with `name`, `text` and those `links`. It is none if no address was tested.",
     "diverged_replicas": "Each scope of `replica_data` whose replicas persistently differ at the same position, with `name`, `text`, `nodes` and `replaceable` (one node differs, and has no more items than the others). It is none if no node reports a scope.",
     "unreachable_client_addresses": "Each entry of `client_addresses` that no client can use, with `name`, `setting`, `problem` and `nodes`. It is none if no address is advertised.",
+    "peer_refusals": "The responses with which nodes refuse all other hosts, each with the node's `name`, the `reply` and the `fix`. They come from `peers` under `denied` in a description.",
     "separate_clusters": "For each value of `own_cluster`, a text with the names of its nodes.",
     "drift": "Each entry of `shared_settings` that differs between nodes, with `name` and `values` (pairs of a value and its nodes).",
 }

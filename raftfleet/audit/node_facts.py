@@ -12,15 +12,18 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
+from raftfleet.cluster.inspection.diagnosis import diagnose
 from raftfleet.cluster.inspection.discovery import read_setup
-from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableError
-from raftfleet.journal.audit import Gap
+from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableError, UsageError
+from raftfleet.journal.audit import Gap, PeerRefusal
+from raftfleet.journal.diagnosis import Diagnosis, diagnosis_of
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.systems.described.adapter import Described
 from raftfleet.systems.described.client import NodeClient, response_variables
 from raftfleet.systems.described.config_formats import options_in, parse_config, without_unset
+from raftfleet.systems.described.denials import DeniedError
 from raftfleet.systems.described.responses import ResponseVariables
 from raftfleet.systems.described.settings import settings_of
 from raftfleet.systems.facts.hooks import is_script_host
@@ -30,6 +33,7 @@ from raftfleet.systems.queries import ProgramQuery, Response
 from raftfleet.systems.releases import version_number
 from raftfleet.systems.reported_settings import unreadable_in
 from raftfleet.util.clock import Deadline
+from raftfleet.util.reasons import Cause
 from raftfleet.util.threads import parallel_dict
 
 from . import host, keys
@@ -54,7 +58,6 @@ _SUCCEEDED: Final = (0, 200)
 _NOT_RUN: Final = (126, 127)
 _FIRST_HTTP_ERROR: Final = 400
 _SUDO_DENIED: Final = re.compile(r"cannot become (\S+): ")
-_LOGIN_FAILED: Final = "the login failed"
 _SHOWN: Final = 160
 _HASH: Final = re.compile(r"[A-Za-z\d+/=]{32,}|[A-Za-z\d+/]{27}=")
 """A response can contain the hashes of passwords, and its excerpt is stored."""
@@ -71,8 +74,8 @@ class NodeFacts:
 
     Attributes:
         node: The node, with the settings that it has reported so far.
-        error: Why the node's host or API could not be reached, or "".
-        denials: The logins that the product rejected, each with the variables to set.
+        error: Why the node's host or status could not be read, or "".
+        is_denied: Whether the node has denied a status query or a request of its adapter.
         advertised: The addresses that the cluster's nodes advertise. The collector sets them.
         leader: The node that reads the facts with `on_leader`. The collector sets it.
     """
@@ -87,7 +90,9 @@ class NodeFacts:
         timeout: float,
     ) -> None:
         self.node, self.error = node, ""
-        self.denials: list[str] = []
+        self.is_denied = False
+        self._failure: Diagnosis | AccessError | None = None
+        self._denials: dict[tuple[str, str], Diagnosis] = {}
         self.status: GroupStatus | None = None
         self.leader = self
         self.advertised: Sequence[Mapping[str, Any]] = ()
@@ -190,8 +195,7 @@ class NodeFacts:
         except UnknownFactError as error:
             unknown = error
         except UnreachableError as error:
-            self.error = error.message
-            unknown = self._host_error = UnknownFactError("the host does not respond")
+            unknown = self._fail(error)
         except TemplatingError as error:
             place = f" ({error.mark})" if error.mark else ""
             unknown = UnknownFactError(f"{error.message}{place}", needs)
@@ -203,6 +207,41 @@ class NodeFacts:
         except Exception as error:  # noqa: BLE001 - the other facts are still read
             unknown = internal_error(error)
         return dict.fromkeys(names, unknown)
+
+    def _fail(self, error: RaftfleetError) -> UnknownFactError:
+        """Keep the reason why the node cannot be read, and return the error for its facts."""
+        diagnosis = diagnosis_of(self.node.name, error)
+        unknown = UnknownFactError(diagnosis.summary)
+        if not self._host_error:
+            self._failure, self.error = diagnosis, error.message
+        if diagnosis.is_of_host:
+            self._host_error = unknown
+        return unknown
+
+    def _note_denial(self, error: RaftfleetError) -> str:
+        """Keep a denial that affects only some facts, and return their short reason."""
+        diagnosis = diagnosis_of(self.node.name, error)
+        return self._denials.setdefault((diagnosis.cause, diagnosis.hint), diagnosis).summary
+
+    def diagnoses(self) -> list[Diagnosis]:
+        """Return why the node, or some of its facts, could not be read. This also updates `error`."""
+        failure = self._failure
+        if isinstance(failure, AccessError):
+            failure = diagnose(self._system, self._access, failure, self._shell.transport)
+            self._failure, self.error = failure, failure.messages[self.node.name]
+        denials = [d for d in self._denials.values() if d != failure]
+        return [failure, *denials] if failure else denials
+
+    def peer_refusals(self) -> list[PeerRefusal]:
+        """Return the responses with which the node refuses all other hosts, and so its peers."""
+        system = self._system
+        if isinstance(system, Described):
+            self.outcome("state")
+            self.renew_deadline()
+            with suppress(UnknownFactError, RaftfleetError):
+                denials = system.peer_refusals(self._access, timeout=self._seconds(_STATUS_TIMEOUT))
+                return [PeerRefusal(self.node.name, d.reply, d.peer_fix) for d in denials]
+        return []
 
     def _seconds(self, most: float = _REQUEST_TIMEOUT) -> float:
         """Return the timeout for the next request."""
@@ -219,12 +258,16 @@ class NodeFacts:
         try:
             groups = self._system.status(self._access, timeout=self._seconds(_STATUS_TIMEOUT))
         except AuthenticationError as error:
-            self._note_denials([error])
+            self._check_denials([error])
         except AccessError as error:
-            self._note_denials(self._status_denials())
-            self.error = f"{self.node.name}: cannot read the node's status: {error}"
+            self._check_denials(self._status_denials())
+            if not self._host_error:
+                self._failure = error
+                self.error = f"{self.node.name}: cannot read the node's status: {error}"
             raise UnknownFactError("the node reports no status") from None
-        self._note_denials(self._status_denials())
+        except UsageError as error:  # for example, the release is too old
+            raise UnknownFactError(self._note_denial(error)) from None
+        self._check_denials(self._status_denials())
         main = next((groups[name] for name in self._system.groups if name in groups), None)
         if main is None:
             raise UnknownFactError("the node reports no status")
@@ -238,16 +281,13 @@ class NodeFacts:
         system = self._system
         return system.status_denials(self._access) if isinstance(system, Described) else ()
 
-    def _note_denials(self, denials: Sequence[AuthenticationError | None]) -> None:
+    def _check_denials(self, denials: Sequence[AuthenticationError | None]) -> None:
         """Keep the denials of the status queries. The status is unknown if the first was denied."""
-        self.denials += map(self._denial_text, filter(None, denials))
+        for denial in filter(None, denials):
+            self.is_denied = True
+            self._note_denial(denial)
         if denials and denials[0]:
-            self.error = f"{self.node.name}: cannot read the node's status: {_LOGIN_FAILED}"
-            raise UnknownFactError(_LOGIN_FAILED)
-
-    def _denial_text(self, error: AuthenticationError) -> str:
-        message = error.message.removeprefix(f"{self.node.name}: ").rstrip(".")
-        return "; ".join(filter(None, (message, error.hint)))
+            raise self._fail(denials[0])
 
     def _read_version(self) -> dict[str, Any]:
         self.get("state")
@@ -436,8 +476,8 @@ class NodeFacts:
             try:
                 return self._query(fact, scope)
             except AuthenticationError as error:
-                self.denials.append(self._denial_text(error))
-                raise UnknownFactError(_LOGIN_FAILED, fact.needs) from None
+                self.is_denied |= not isinstance(error, DeniedError)
+                raise UnknownFactError(self._note_denial(error), fact.needs) from None
         if fact.function:
             inputs = {n: scope[n] if n in fact.if_unknown else self.get(n) for n in fact.parameters}
             return {"answer": fact.function(**inputs)}
@@ -498,12 +538,18 @@ class NodeFacts:
             query = client.query(fact.query, values, read_only=True)
             if fact.script and isinstance(query, ProgramQuery):
                 query = replace(query, send=_script_text(fact.script, scope))
-            response = self._access.ask(query, timeout=timeout)
-            client.evaluator(fact.query, response)  # raises for the error message of a program
+            try:
+                response = self._access.ask(query, timeout=timeout)
+                client.evaluator(fact.query, response)  # raises for the error message of a program
+            except AccessError as error:
+                _raise_unless_permission(client.denial_in(fact.query, str(error)))
+                raise
             variables = response_variables(fact.query, response)
             # An HTTP body is data, which can contain anything.
-            patterns = () if way.kind == "http" else way.denied
-            is_denied = any(re.search(pattern, response.text) for pattern in patterns)
+            is_data = way.kind == "http" and response.status not in _DENIED
+            denial = None if is_data else client.denial(fact.query, response)
+            _raise_unless_permission(denial)
+            is_denied = denial is not None
         else:
             path = str(value_of(scope, fact.request))
             answer = self._access.request(fact.port, "GET", path, timeout=timeout)
@@ -513,6 +559,12 @@ class NodeFacts:
             excerpt = " ".join(response.text.split())[:_SHOWN]
             raise UnknownFactError(f"access denied: {excerpt or response.status}", fact.needs)
         return variables
+
+
+def _raise_unless_permission(denial: DeniedError | None) -> None:
+    """Raise a denial that affects the whole connection. For a permission, a fact has its `needs`."""
+    if denial and Cause.ACCESS_DENIED not in denial.causes:
+        raise denial from None
 
 
 def _value_in(response: Mapping[str, Any], fact: Fact, scope: Scope) -> Any:

@@ -69,7 +69,7 @@ def test_heal_restores_a_member_that_a_killed_drill_removed(etcd: Fleet) -> None
     os.kill(process.pid, signal.SIGKILL)
     process.communicate()
     seen = etcd.run("status", "-i", etcd.inventory)
-    assert "raftfleet heal adds it again" in seen.text
+    assert "` adds it again" in seen.text
     assert "n2 was temporarily removed from its cluster by" in seen.text
     output = etcd.run("heal", "-i", etcd.inventory)
     assert output.code == 0, output.text

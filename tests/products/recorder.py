@@ -139,7 +139,9 @@ class Connection:
 
     def __init__(self, node, supervisor, access=None, shell=None):
         self.node, self._access, self._shell = node, access, shell
-        self.shell = SimpleNamespace(node=node, supervisor=supervisor, ask=self._run_script)
+        self.shell = SimpleNamespace(
+            node=node, supervisor=supervisor, ask=self._run_script, transport=None
+        )
 
     @property
     def over_loopback(self):

@@ -506,7 +506,7 @@ rules:
     refuses:
       failover: affected | length >= cluster_size - 1
     transient: true
-    follows_from: [cluster-split]
+    follows_from: [cluster-split, peers-refused]
 
   promotion-command-unavailable:
     about: >-

@@ -17,12 +17,14 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from raftfleet.audit.certificates import describe_certificates
 from raftfleet.audit.host import read_certificates, read_host
 from raftfleet.cluster.hosts.host_shell import Reply, host_script
+from raftfleet.journal.audit import PeerRefusal
 from raftfleet.systems.facts.general import data_mounts
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from tests.audit import test_client_addresses as client_addresses
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import NOW, check_rule
 from tests.audit.test_links import nodes as probed_nodes
+from tests.audit.test_peer_refusals import finding_for
 
 DISK = {"path": "/data/db", "mount": "/data", "type": "ext4", "place": "host"}
 DISK |= {"mounted_at_boot": "yes"}
@@ -311,3 +313,11 @@ def test_a_copied_identity_refuses_restarts() -> None:
 def test_the_finding_names_the_advertised_address_and_its_setting() -> None:
     evidence = client_addresses.outcome(client_addresses.ADVERTISED, "closed closed closed")
     assert "n1:4222 is advertised to clients (client_advertise)" in evidence
+
+
+@pytest.mark.covers("peers-refused")
+def test_a_refusal_of_other_hosts_does_not_affect_peers_on_one_host() -> None:
+    refusals = [PeerRefusal("n2", "-DENIED", "admit them")]
+    assert finding_for(refusals).fix == "admit them"
+    assert finding_for(refusals, machine="the only host") is None
+    assert finding_for([]) is None
