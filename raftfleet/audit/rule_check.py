@@ -11,7 +11,15 @@ from msgspec.structs import asdict
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.marked import MarkedStr
 from raftfleet.journal import claims
-from raftfleet.journal.audit import AuditFinding, Evidence, Facts, Gap, Trigger, Unchecked, Unknown
+from raftfleet.journal.audit import (
+    AuditFinding,
+    Evidence,
+    Facts,
+    Gap,
+    Trigger,
+    Unchecked,
+    UnknownFact,
+)
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.util.record import Record
@@ -30,8 +38,10 @@ __all__ = ["RuleCheck"]
 _DESCRIBED_ITEMS: Final = 5
 _MOST_EVIDENCE: Final = 8
 _DIAGNOSED_ITEMS: Final = 50
-_NOT_COLLECTED: Final = Unknown("the stored audit does not have the facts for this rule")
-_OLDER_THAN_RULE: Final = Unknown("the stored audit is older than this rule", gap=Gap.OUT_OF_SCOPE)
+_NOT_COLLECTED: Final = UnknownFact("the stored audit does not have the facts for this rule")
+_OLDER_THAN_RULE: Final = UnknownFact(
+    "the stored audit is older than this rule", gap=Gap.OUT_OF_SCOPE
+)
 _LATER_FACTS: Final = (
     "differing_accounts",
     "start_changes",
@@ -39,8 +49,8 @@ _LATER_FACTS: Final = (
     "narrower_access",
     *keys.PROXY_FACTS,
 )
-_STOPPED: Final = Unknown("the node is not running", gap=Gap.OUT_OF_SCOPE)
-_NOT_LISTED: Final = Unknown("the voter is not in the inventory", gap=Gap.OUT_OF_SCOPE)
+_STOPPED: Final = UnknownFact("the node is not running", gap=Gap.OUT_OF_SCOPE)
+_NOT_LISTED: Final = UnknownFact("the voter is not in the inventory", gap=Gap.OUT_OF_SCOPE)
 
 
 class _Match(Record, frozen=True):
@@ -57,7 +67,7 @@ class RuleCheck:
         self, rule: Rule, rules: RuleSet, shared: Facts, nodes: Mapping[str, Facts]
     ) -> None:
         self._rule, self._rules, self._shared, self._nodes = rule, rules, shared, nodes
-        self._unknown: dict[Unknown, list[str]] = {}
+        self._unknown: dict[UnknownFact, list[str]] = {}
         self._examined: list[str] = []
         self._items = 0
         self._matches: list[_Match] = []
@@ -99,7 +109,7 @@ class RuleCheck:
 
     def defer_to(self, rule: str) -> None:
         """List the rule as not checked, because the finding of another rule explains its own."""
-        self._note("", Unknown(f"{rule} has to be resolved first", gap=Gap.OUT_OF_SCOPE))
+        self._note("", UnknownFact(f"{rule} has to be resolved first", gap=Gap.OUT_OF_SCOPE))
 
     def _places(self, names: Iterable[str]) -> Iterable[str]:
         return self._nodes if any(map(self._is_of_node, names)) else [""]
@@ -108,7 +118,7 @@ class RuleCheck:
         limit = self._rule.out_of_scope
         for node in self._places(self._rules.direct(limit.when)) if limit.when else ():
             if self._optional(_Match(node, []), limit.when, {}):
-                self._note(node, Unknown(limit.reason, gap=Gap.OUT_OF_SCOPE))
+                self._note(node, UnknownFact(limit.reason, gap=Gap.OUT_OF_SCOPE))
 
     def _note_missing_nodes(self) -> None:
         """Keep a rule about nodes from passing if the cluster has nodes that were not audited."""
@@ -129,10 +139,10 @@ class RuleCheck:
         if isinstance(error, UnknownFactError):
             why = error.unknown
         else:
-            why = Unknown(f"the rule failed: {error.message} ({error.mark or self._rule.name})")
+            why = UnknownFact(f"the rule failed: {error.message} ({error.mark or self._rule.name})")
         self._note(node, why)
 
-    def _note(self, node: str, why: Unknown) -> None:
+    def _note(self, node: str, why: UnknownFact) -> None:
         nodes = self._unknown.setdefault(why, [])
         nodes += [node] if node and node not in nodes else []
 

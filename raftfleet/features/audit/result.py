@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Self
 
-from raftfleet.journal.claims import Unknown
+from raftfleet.journal.claims import UnknownClaim
 from raftfleet.journal.dynamic_groups import some_of
 from raftfleet.journal.events import StopDelayed
 from raftfleet.judge.analysis.feature_results import FeatureResult
@@ -42,12 +42,12 @@ class DrillAudit(FeatureResult, frozen=True):
         )
 
     @property
-    def claims(self) -> list[Unknown]:
+    def claims(self) -> list[UnknownClaim]:
         """The untested proxies, and a claim for each cluster whose audit was incomplete."""
         claims = [*map(_claim, self.unchecked)]
         if self.proxies:
             subject = f"the endpoint{'s' * (len(self.proxies) > 1)} {some_of(self.proxies, 2)}"
-            claims.insert(0, Unknown(subject, "not in `raft_endpoints`"))
+            claims.insert(0, UnknownClaim(subject, "not in `raft_endpoints`"))
         return claims
 
     def probable_cause(self, check: str, node: str | None) -> str:
@@ -63,8 +63,8 @@ class DrillAudit(FeatureResult, frozen=True):
         return defects and f"this is probably the known defect {defects}"
 
 
-def _claim(event: RisksUnchecked) -> Unknown:
+def _claim(event: RisksUnchecked) -> UnknownClaim:
     place = f" of the cluster {event.cluster}" if event.cluster else ""
     subject = f"audit rule{'s' * (len(event.rules) > 1)} {some_of([*event.rules])}{place}"
     reason, *others = dict.fromkeys(event.rules.values())
-    return Unknown(subject, reason + "; `raftfleet audit` lists more reasons" * bool(others))
+    return UnknownClaim(subject, reason + "; `raftfleet audit` lists more reasons" * bool(others))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Self
 
 from msgspec.structs import replace
 
-from raftfleet.journal.claims import Evidence, Unknown
+from raftfleet.journal.claims import Evidence, UnknownClaim
 from raftfleet.journal.old_formats import was_configured
 from raftfleet.judge.analysis.contribution import Contribution, DataLoss, LossKind, PathOutage
 from raftfleet.judge.analysis.feature_results import WorkloadResult
@@ -69,15 +69,19 @@ class Endpoints(WorkloadResult, frozen=True):
         return Contribution(losses, PathOutage(client.outage, client.label, bool(client.outages)))
 
     @property
-    def claims(self) -> list[Unknown]:
+    def claims(self) -> list[UnknownClaim]:
         """The parts of the standard client's behaviour that were not measured."""
-        claims = [Unknown("the standard client", reason) for reason in self.skipped]
+        claims = [UnknownClaim("the standard client", reason) for reason in self.skipped]
         if self.standard and self.standard.stalled_on:
             reason = "it was still failing when the drill stopped waiting"
-            claims.append(Unknown("the standard client's recovery during a lasting fault", reason))
+            claims.append(
+                UnknownClaim("the standard client's recovery during a lasting fault", reason)
+            )
         if self.standard and self.standard.write_only:
             claims.append(
-                Unknown("loss of the standard client's messages", "it only publishes", minor=True)
+                UnknownClaim(
+                    "loss of the standard client's messages", "it only publishes", minor=True
+                )
             )
         return claims
 

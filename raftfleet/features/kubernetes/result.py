@@ -6,7 +6,7 @@ import math
 from typing import TYPE_CHECKING, Self
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.claims import Evidence, Unknown
+from raftfleet.journal.claims import Evidence, UnknownClaim
 from raftfleet.judge.analysis.client_hosts import hosts_down
 from raftfleet.judge.analysis.client_outages import Attempt, PeriodicClient
 from raftfleet.judge.analysis.feature_results import FeatureResult
@@ -81,10 +81,10 @@ class ApiServers(FeatureResult, frozen=True):
         return cls(servers, limited, tuple(sorted(expected - names)))
 
     @property
-    def claims(self) -> list[Unknown]:
+    def claims(self) -> list[UnknownClaim]:
         """An unknown claim for each server without any result."""
         return [
-            Unknown(f"kubectl through {server}", "no host could send a request")
+            UnknownClaim(f"kubectl through {server}", "no host could send a request")
             for server in self.unmeasured
         ]
 

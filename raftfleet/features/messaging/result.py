@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Self
 
 from msgspec.structs import replace
 
-from raftfleet.journal.claims import Evidence, Unknown
+from raftfleet.journal.claims import Evidence, UnknownClaim
 from raftfleet.judge.analysis.contribution import Contribution, DataLoss, LossKind
 from raftfleet.judge.analysis.feature_results import Loss, Substitute, WorkloadResult
 from raftfleet.judge.analysis.measurements import Measurement, Owner, loss_measurements
@@ -84,10 +84,10 @@ class Messaging(WorkloadResult, frozen=True):
         return Scope.combined(self.scopes)
 
     @property
-    def claims(self) -> list[Unknown]:
+    def claims(self) -> list[UnknownClaim]:
         """The workloads that delivered no message. Their lines in the verdict state why."""
         return [
-            Unknown(result.label, "no message was delivered", minor=True)
+            UnknownClaim(result.label, "no message was delivered", minor=True)
             for result in self.workloads
             if not result.delivered
         ]

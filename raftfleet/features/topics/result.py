@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, Self
 from msgspec.structs import replace
 
 from raftfleet.domain.limits import SHORTEST_SEEN
-from raftfleet.journal.claims import Evidence, Unknown
+from raftfleet.journal.claims import Evidence, UnknownClaim
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.dynamic_groups import needed_to_write, newest_status, some_of
 from raftfleet.journal.values import Interval, majority
@@ -91,11 +91,11 @@ class Topics(FeatureResult, frozen=True):
         )
 
     @property
-    def claims(self) -> list[Unknown]:
+    def claims(self) -> list[UnknownClaim]:
         """The topics whose elections were not measured."""
         names = some_of(sorted({*self.unobserved}), 3)
         reason = "their leaders were not observed"
-        return [Unknown(f"elections of {names}", reason)] if self.unobserved else []
+        return [UnknownClaim(f"elections of {names}", reason)] if self.unobserved else []
 
     @property
     def faulted_roles(self) -> Sequence[str]:

@@ -20,7 +20,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.claims import Unknown, Violated, unknowns
+from raftfleet.journal.claims import UnknownClaim, Violated, unknowns
 from raftfleet.judge.verdict import Severity, Verdict, cause_first, judge
 from raftfleet.util.record import Record
 from raftfleet.util.redaction import one_line
@@ -297,7 +297,7 @@ def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence
 
 def _claim_case(name: str, where: str, claims: Sequence[Claim]) -> Case:
     """Return the case of a claim that does not affect the verdict. It is skipped without evidence."""
-    if unknown := unknowns(claims or [Unknown(name, "the check did not run")]):
+    if unknown := unknowns(claims or [UnknownClaim(name, "the check did not run")]):
         reasons = "; ".join(f"{claim.label}: {claim.reason}" for claim in unknown)
         return Case(name, where, 0.0, "skipped", reasons)
     warnings = (f"warning: {claim.problem}" for claim in claims if isinstance(claim, Violated))

@@ -9,7 +9,7 @@ from raftfleet.util.redaction import one_line
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from raftfleet.journal.claims import Unknown
+    from raftfleet.journal.claims import UnknownClaim
 
 __all__ = ["UNKNOWN", "by_reason", "describe_unknowns"]
 
@@ -17,15 +17,15 @@ UNKNOWN: Final = "unknown"
 """The label of the line."""
 
 
-def by_reason(claims: Iterable[Unknown]) -> list[list[Unknown]]:
+def by_reason(claims: Iterable[UnknownClaim]) -> list[list[UnknownClaim]]:
     """Group the claims that differ only in their subject."""
-    groups: dict[tuple[str, str, bool], list[Unknown]] = {}
+    groups: dict[tuple[str, str, bool], list[UnknownClaim]] = {}
     for claim in claims:
         groups.setdefault((claim.label, claim.reason, claim.minor), []).append(claim)
     return [*groups.values()]
 
 
-def describe_unknowns(claims: Iterable[Unknown], *, with_reasons: bool = True) -> str:
+def describe_unknowns(claims: Iterable[UnknownClaim], *, with_reasons: bool = True) -> str:
     """Return text such as "not tested: snapshots (none was sent); not compared: hashes (too large)"."""
     by_label: dict[str, dict[str, dict[str, None]]] = {}
     for claim in sorted(claims, key=lambda claim: claim.comparison):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.journal.claims import Unknown, Violated
+from raftfleet.journal.claims import UnknownClaim, Violated
 from raftfleet.judge.analysis.final_state import Condition
 from raftfleet.judge.verdict import Verdict
 from raftfleet.util.redaction import one_line
@@ -66,7 +66,7 @@ def _health(state: FinalState) -> tuple[str, Verdict]:
         return f"{name} is DOWN as planned", Verdict.INCONCLUSIVE
     if isinstance(health, Violated):
         return f"{name} is NOT healthy: {shortened(health.problem, _SYMPTOM)}", Verdict.FAIL
-    if isinstance(health, Unknown):
+    if isinstance(health, UnknownClaim):
         reason = shortened(health.reason, _SYMPTOM)
         return f"the health of {name} is unknown: {reason}", Verdict.INCONCLUSIVE
     if state.damage:

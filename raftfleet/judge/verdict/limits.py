@@ -10,7 +10,7 @@ import math
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.domain.limits import LOST_WRITES
-from raftfleet.journal.claims import Claim, Holds, Unknown, Violated, worst
+from raftfleet.journal.claims import Claim, Holds, UnknownClaim, Violated, worst
 from raftfleet.judge.analysis.limits import limit_amount, limit_name, meets
 from raftfleet.judge.checks.finding import Finding, Severity
 from raftfleet.util.record import Record
@@ -52,7 +52,7 @@ class LimitResult(Record, frozen=True):
     @property
     def is_undecided(self) -> bool:
         """Whether the limit applied, but could not be checked."""
-        return self.decisive is not None and isinstance(self.claim, Unknown)
+        return self.decisive is not None and isinstance(self.claim, UnknownClaim)
 
 
 def judge_limits(
@@ -70,7 +70,7 @@ def judge_limits(
             yield LimitResult(key, amount, claim, limited[claims.index(claim)], only_on_nodes)
         else:
             yield LimitResult(
-                key, amount, Unknown(name, _NOT_TESTED.get(key, "it was not measured"))
+                key, amount, UnknownClaim(name, _NOT_TESTED.get(key, "it was not measured"))
             )
 
 
@@ -84,7 +84,7 @@ def limit_findings(limits: Sequence[LimitResult], findings: Sequence[Finding]) -
             continue
         if isinstance(claim, Violated) and measurement.check not in violated:
             severity, text = Severity.VIOLATION, f"is exceeded: {claim.problem}"
-        elif isinstance(claim, Unknown) and would_pass:
+        elif isinstance(claim, UnknownClaim) and would_pass:
             severity, text = Severity.GAP, f"could not be checked: {claim.reason}"
         else:
             continue
@@ -124,7 +124,7 @@ def _claim(
             return Violated(name, text)
     if is_met and measurement.evidence.count and not (doubt or measurement.missing):
         return Holds(name, measurement.evidence)
-    return Unknown(name, doubt or measurement.missing or text, minor=True)
+    return UnknownClaim(name, doubt or measurement.missing or text, minor=True)
 
 
 def _described(measurement: Measurement) -> str:

@@ -12,7 +12,7 @@ from msgspec.structs import asdict, replace
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.domain.recommendations import Recommendation, distinct
 from raftfleet.errors import ExitCode, worst
-from raftfleet.journal.claims import Holds, Unknown, Violated, unknowns
+from raftfleet.journal.claims import Holds, UnknownClaim, Violated, unknowns
 from raftfleet.journal.history_events import REGRESSION_CHECK
 from raftfleet.judge.analysis.failovers import Outcome
 from raftfleet.judge.analysis.feature_results import FeatureResults
@@ -247,7 +247,7 @@ def _summarize_run(judgement: Judgement) -> VerdictSummary:
     )
 
 
-def _untested_snapshots(judgement: Judgement) -> Iterator[Unknown]:
+def _untested_snapshots(judgement: Judgement) -> Iterator[UnknownClaim]:
     """Yield a claim if drills A to F ran, and the nodes' logs show no transfer of a snapshot."""
     if (
         {drill.drill for drill in judgement.drills} == _A_TO_F
@@ -255,12 +255,12 @@ def _untested_snapshots(judgement: Judgement) -> Iterator[Unknown]:
         and "snapshot_received" in judgement.described.markers
         and not any(drill.evidence.get("snapshots_installed") for drill in judgement.drills)
     ):
-        yield Unknown("snapshots", "none was sent; run `snapshot-rejoin`")
+        yield UnknownClaim("snapshots", "none was sent; run `snapshot-rejoin`")
 
 
-def _unknowns_of_drills(drills: Sequence[DrillJudgement]) -> Iterator[Unknown]:
+def _unknowns_of_drills(drills: Sequence[DrillJudgement]) -> Iterator[UnknownClaim]:
     """Yield the unknown claims for a verdict. A claim names its drills unless it concerns all."""
-    affected: dict[Unknown, dict[str, None]] = {}
+    affected: dict[UnknownClaim, dict[str, None]] = {}
     for drill in drills:
         for claim in unknowns(drill.claims):
             if not claim.minor:

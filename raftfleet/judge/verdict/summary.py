@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.journal.claims import Unknown, unknowns
+from raftfleet.journal.claims import UnknownClaim, unknowns
 from raftfleet.judge.analysis.contribution import DataLoss, LossKind, PathOutage
 from raftfleet.judge.analysis.exits import ExitClass
 from raftfleet.judge.analysis.loss_origins import LossOrigin, direct_path
@@ -118,7 +118,7 @@ class DrillSummary(OfSeveralDrills, frozen=True):
     exit_limit: Limit | None
     limits: tuple[LimitResult, ...]
     """The outcome of each limit in each drill."""
-    unknown: tuple[Unknown, ...]
+    unknown: tuple[UnknownClaim, ...]
     """The claims that the verdict lists as not tested or not compared."""
     claims: tuple[Claim, ...]
     """The outcome of every check, limit and comparison."""

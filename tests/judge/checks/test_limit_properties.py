@@ -19,7 +19,7 @@ from raftfleet.features.messaging.events import MessageSent
 from raftfleet.features.probes.events import ProbeEnded, ProbeStarted
 from raftfleet.features.topics.events import TopicsListed
 from raftfleet.journal import events as ev
-from raftfleet.journal.claims import Holds, Unknown, Violated
+from raftfleet.journal.claims import Holds, UnknownClaim, Violated
 from raftfleet.journal.values import Interval, NodeReturn, Role
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import Severity, Verdict, judge
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal
 
 VERDICTS = (Verdict.PASS, Verdict.INCONCLUSIVE, Verdict.FAIL)
-CLAIMS = (Holds, Unknown, Violated)
+CLAIMS = (Holds, UnknownClaim, Violated)
 
 
 class Harm(NamedTuple):
@@ -243,7 +243,9 @@ CLIENTS = (outage, endpoint, kubectl, probe, messages)
 def rated(scenario: Any, journal: Journal) -> tuple[int, int]:
     """Return the ranks of the verdict and of the limit's claim, from 0 (good) to 2 (bad)."""
     (drill,) = judge(journal).drills
-    kind = next((type(c) for c in drill.claims if c.subject == SCENARIOS[scenario][0]), Unknown)
+    kind = next(
+        (type(c) for c in drill.claims if c.subject == SCENARIOS[scenario][0]), UnknownClaim
+    )
     assert drill.verdict is Verdict.FAIL or kind is not Violated
     assert drill.verdict is not Verdict.PASS or not any(each.is_undecided for each in drill.limits)
     return VERDICTS.index(drill.verdict), CLAIMS.index(kind)
@@ -276,7 +278,7 @@ def test_a_limit_is_not_met_without_its_evidence(scenario: Any) -> None:
         bare = with_changes(
             journal, lambda e: replace(unlisted, t=e.t) if isinstance(e, evidence) else e
         )
-    assert rated(scenario, bare)[1] == CLAIMS.index(Unknown)
+    assert rated(scenario, bare)[1] == CLAIMS.index(UnknownClaim)
 
 
 @pytest.mark.parametrize("seed", range(3))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.claims import Holds, Unknown
+from raftfleet.journal.claims import Holds, UnknownClaim
 from raftfleet.journal.values import Role
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import Outcome, judge
@@ -50,7 +50,7 @@ def test_without_statuses_it_is_unknown_whether_the_leader_stayed() -> None:
     journal = degraded().end().journal()
     assert isinstance(judge(journal).drills[0].unchanged_leaders, Holds)
     blind = with_changes(journal, lambda event: None if isinstance(event, ev.StatusSeen) else event)
-    assert isinstance(judge(blind).drills[0].unchanged_leaders, Unknown)
+    assert isinstance(judge(blind).drills[0].unchanged_leaders, UnknownClaim)
 
 
 @pytest.mark.parametrize(("stall", "verdict"), [(1, "pass"), (8, "inconclusive")])

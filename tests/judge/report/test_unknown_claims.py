@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from raftfleet.features.messaging.events import MessageReceived
 from raftfleet.journal import events as ev
-from raftfleet.journal.claims import Unknown
+from raftfleet.journal.claims import UnknownClaim
 from raftfleet.judge.metrics import run_metrics
 from raftfleet.judge.report import junit_xml
 from raftfleet.judge.report.markdown import markdown
@@ -40,9 +40,9 @@ def samples(journal: Journal, metric: str) -> Any:
 
 def test_claims_are_grouped_by_their_kind_and_reason() -> None:
     claims = [
-        Unknown("hashes", "too large", comparison=True),
-        Unknown("a", "off"),
-        Unknown("b", "off"),
+        UnknownClaim("hashes", "too large", comparison=True),
+        UnknownClaim("a", "off"),
+        UnknownClaim("b", "off"),
     ]
     assert describe_unknowns(claims) == "not tested: a, b (off); not compared: hashes (too large)"
     assert describe_unknowns(claims, with_reasons=False) == "not tested: a, b; not compared: hashes"
@@ -51,8 +51,10 @@ def test_claims_are_grouped_by_their_kind_and_reason() -> None:
 def test_a_claim_of_only_some_drills_names_them() -> None:
     judgement = judge(healthy("core"))
     (drill,) = judgement.drills
-    first = replace(drill, drill="stop", claims=(Unknown("a", "off"), Unknown("b", "off")))
-    second = replace(drill, claims=(Unknown("a", "off"), Unknown("c", "off", minor=True)))
+    first = replace(
+        drill, drill="stop", claims=(UnknownClaim("a", "off"), UnknownClaim("b", "off"))
+    )
+    second = replace(drill, claims=(UnknownClaim("a", "off"), UnknownClaim("c", "off", minor=True)))
     both = replace(judgement, drills=(first, second))
     text = describe_unknowns(both.summary.whole.unknown)
     assert text == "not tested: a (off), b (in stop, off)"
