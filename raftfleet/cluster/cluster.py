@@ -7,18 +7,18 @@ from functools import partial
 from signal import SIGKILL
 from typing import TYPE_CHECKING, Protocol
 
-from raftfleet.errors import UnreachableError, UsageError, nearest_hint, try_all
+from raftfleet.errors import RaftfleetError, UnreachableError, UsageError, nearest_hint, try_all
 from raftfleet.journal import events as ev
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import ExpectedExit, MemberState
 from raftfleet.systems.protocol import PARTS, AccessError, ExitTimes
 from raftfleet.systems.releases import warn_if_too_old
-from raftfleet.util.threads import alongside, parallel_dict
+from raftfleet.util.threads import alongside, catching, parallel_dict
 
 from .api.helper_session import EVERY
 from .api.settings import access_to
 from .broken_nodes import BrokenNodes
-from .concurrently import meanwhile, on_each
+from .concurrently import on_each
 from .hosts.host_clocks import HostClocks
 from .hosts.host_shell import HostShell
 from .hosts.pace import POLL_PERIOD, RECOVERY_LIMIT, configured_seconds
@@ -51,7 +51,6 @@ if TYPE_CHECKING:
     import threading
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from raftfleet.errors import RaftfleetError
     from raftfleet.journal import Recorder
     from raftfleet.journal.events import LogTally
     from raftfleet.journal.tuning import Setting
@@ -147,14 +146,9 @@ def describe_cluster(
 
 def simulated_nodes(system: System, accesses: Mapping[str, Access], *, timeout: float) -> list[str]:
     """Return the nodes that run raftfleet's simulator instead of the real product."""
-    simulated: set[str] = set()
-
-    def query(name: str) -> None:
-        if system.is_simulated(accesses[name], timeout=timeout):
-            simulated.add(name)
-
-    on_each(tuple(accesses), query)
-    return [name for name in accesses if name in simulated]
+    query = catching(RaftfleetError, partial(system.is_simulated, timeout=timeout))
+    responses = parallel_dict(lambda name: query(accesses[name]), accesses)
+    return [name for name, response in responses.items() if response is True]
 
 
 _USUAL_GRACE = 25.0
@@ -325,7 +319,7 @@ class Cluster:
 
     def describe(self) -> None:
         """Write the cluster's nodes, versions and timing to the journal, for later evaluation."""
-        with meanwhile(partial(read_log_translation, self.system, self._accesses)) as translation:
+        with alongside(partial(read_log_translation, self.system, self._accesses)) as translation:
             versions = self.read_versions(self.names)
         self.recorder.record(
             describe_cluster(
@@ -694,14 +688,9 @@ class Cluster:
         ``names`` defaults to all nodes. Returns the nodes that cannot log because their disks are
         full. An unreachable host is recorded in the journal and raises no error.
         """
-        full: list[str] = []
-
-        def remember(name: str) -> None:
-            if not self._logs[name].remember():
-                full.append(name)
-
-        on_each(names or self.names, remember)
-        return sorted(full)
+        remember = catching(RaftfleetError, NodeLogs.remember)
+        can_log = parallel_dict(lambda name: remember(self._logs[name]), names or self.names)
+        return sorted(name for name, result in can_log.items() if not result)
 
     def uncollected_log(self, name: str) -> str:
         """Return the readable part of a node's new log lines, without recording them."""

@@ -1,29 +1,18 @@
-"""Runs a function for several nodes in parallel, or in parallel with other work."""
+"""Runs a function for several nodes in parallel."""
 
 from __future__ import annotations
 
-from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import RaftfleetError
-from raftfleet.util.threads import ThreadPool, catching, parallel_dict
+from raftfleet.util.threads import catching, parallel_dict
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator
-    from concurrent.futures import Future
+    from collections.abc import Callable, Collection
 
-__all__ = ["meanwhile", "on_each"]
+__all__ = ["on_each"]
 
 _FORKS: Final = 20
-
-T = TypeVar("T")
-
-
-@contextmanager
-def meanwhile(work: Callable[[], T]) -> Iterator[Future[T]]:
-    """Run ``work`` in a thread, and wait for it as the block ends. Only the future raises its error."""
-    with ThreadPool(1, "meanwhile") as pool:
-        yield pool.submit(work)
 
 
 def on_each(names: Collection[str], act: Callable[[str], object]) -> dict[str, RaftfleetError]:

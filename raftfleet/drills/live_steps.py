@@ -7,7 +7,6 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster import check_access, refusals
-from raftfleet.cluster.concurrently import meanwhile
 from raftfleet.cluster.inspection.supervision import logout_warning
 from raftfleet.errors import (
     AuthenticationError,
@@ -28,6 +27,7 @@ from raftfleet.journal.events import (
     WritesSkipped,
 )
 from raftfleet.util.reasons import Cause, Reason, causes_of, no_steady_state, prefixed
+from raftfleet.util.threads import alongside
 from raftfleet.workload.participants import Participants
 
 from .convergence import observe_recovery, record_disagreement
@@ -76,7 +76,7 @@ class LiveSteps:
         control.acquire_lock()
         control.cluster.describe()
         read_supervision = partial(control.cluster.supervision, fresh=True)
-        with meanwhile(read_supervision) as supervision:
+        with alongside(read_supervision) as supervision:
             has_undone = undo_first(control)  # which can start dependent units
         if warning := logout_warning(read_supervision() if has_undone else supervision.result()):
             control.recorder.record(UndoIncomplete(text=warning))

@@ -133,11 +133,10 @@ def submit(name: str, work: Callable[..., T], *args: Any) -> Future[T]:
 
 
 @contextmanager
-def alongside(work: Callable[[], object]) -> Iterator[None]:
+def alongside(work: Callable[[], T]) -> Iterator[Future[T]]:
     """Run ``work`` in a thread during the block. Wait for it as the block ends, and raise its error."""
     with ThreadPool(1, threading.current_thread().name) as pool:
-        future = pool.submit(work)
-        yield
+        yield (future := pool.submit(work))
     future.result()
 
 

@@ -1,9 +1,10 @@
-"""Compare the cost of commands with that of release 1.4.0, on clusters under systemd.
+"""Compare the cost of commands with that of a release, by default 1.4.0, on clusters under systemd.
 
-    python -m tests.bench.bench_drill [--runs 5] [cost] [round-trips] [distance] [loss]
+    python -m tests.bench.bench_drill [--runs 5] [--release COMMIT] [cost] [requests] [round-trips] [distance] [loss]
 
-`cost` measures `drill crash` and `status` on etcd, next to the hosts. `round-trips` counts the round
-trips of `crash` on each of the `--products`: the seconds that a delay of 150 ms adds outside the
+`cost` measures `drill crash` and `status` on etcd, next to the hosts. `requests` counts the requests
+that both send one after another, which does not depend on the machine's load. `round-trips` counts the
+round trips of `crash` on each of the `--products`: the seconds that a delay of 150 ms adds outside the
 failover, divided by that delay. `distance` measures the seconds that this delay adds to `crash`,
 `init` and `audit` on etcd. `loss` also drops 1% of the packets, and counts the conclusive drills of
 the working tree on etcd and Redis.
@@ -45,6 +46,8 @@ RATIOS = {
     "drill: seconds": 0.85,
     "drill: CPU seconds of the controller": 1,
     "drill: processes and threads in total": 1,
+    "drill: requests in sequence": 1,
+    "status: requests in sequence": 1,
 }
 """The targets that are relative to the release."""
 TARGETS = {
@@ -54,6 +57,10 @@ TARGETS = {
     "init: seconds that the distance adds": 5,
     "audit: seconds that the distance adds": 5,
 }
+_COUNTING = (
+    "import pathlib, raftfleet.cli, tests.e2e.round_trips as trips;"
+    "trips.counting_to(pathlib.Path('requests.txt'))(); raftfleet.cli.main()"
+)
 _TICKS = os.sysconf("SC_CLK_TCK")
 
 
@@ -97,6 +104,7 @@ def measure(station: Workstation, environment: dict[str, str]) -> dict[str, floa
     hosts = [(b[0] - a[0], b[1] - a[1]) for a, b in zip(before, after, strict=True)]
     journal = read_journal(station.fleet.runs / "latest")
     killed, converged = journal.of(ev.NodeSignalled)[0].at.lo, journal.of(ev.TaskResult)[-1].t
+    status_seconds, status_cpu = run(station, environment, "status")
     return {
         "drill: seconds": seconds,
         "drill: seconds from the kill to convergence": converged - killed,
@@ -106,8 +114,20 @@ def measure(station: Workstation, environment: dict[str, str]) -> dict[str, floa
         "drill: processes on the busiest host": max(count for _, count in hosts),
         "drill: processes on the idlest host": min(count for _, count in hosts),
         "drill: processes and threads in total": started,
-        "status: seconds": run(station, environment, "status")[0],
+        "status: seconds": status_seconds,
+        "status: CPU seconds of the controller": status_cpu,
     }
+
+
+def requests(station: Workstation, environment: dict[str, str]) -> dict[str, float]:
+    """Count with each version's own `round_trips.py`, which knows that version's thread pools."""
+    folder, counts = station.fleet.folder, {}
+    for words in (("drill", "crash"), ("status",)):
+        command = [sys.executable, "-P", "-c", _COUNTING, *words, "-i", "hosts.yml"]
+        subprocess.run(command, cwd=folder, env=environment, check=True, stdout=subprocess.DEVNULL)
+        sequence = (folder / "requests.txt").read_text().splitlines()
+        counts[f"{words[0]}: requests in sequence"] = len(sequence)
+    return counts
 
 
 def distance(station: Workstation, environment: dict[str, str]) -> dict[str, float]:
@@ -133,7 +153,7 @@ def seconds_without_failover(cluster, environment: dict[str, str]) -> float:
     return seconds - max(statistics.mean(each["seconds_after_exit"]) for each in failovers)
 
 
-def round_trips(product: str, runs: int) -> bool:
+def round_trips(product: str, runs: int, release: str) -> bool:
     def timed() -> list[float]:
         rounds = [
             [seconds_without_failover(cluster, each) for each in environments.values()]
@@ -141,7 +161,7 @@ def round_trips(product: str, runs: int) -> bool:
         ]
         return [*map(statistics.median, zip(*rounds, strict=True))]
 
-    with versions(RELEASE) as environments, running(product) as cluster:
+    with versions(release) as environments, running(product) as cluster:
         try:
             near = timed()
             with delayed_links(sandbox.load(cluster.hosts.fleet.name), ROUND_TRIP):
@@ -149,15 +169,15 @@ def round_trips(product: str, runs: int) -> bool:
         except DrillError as error:
             print(f"{product}: a drill did not pass\n{error}")
             return False
-    print_header()
+    print_header(release)
     print_row(f"{product}: seconds without delay or failover", *near, "")
     old, new = ((b - a) / ROUND_TRIP for a, b in zip(near, far, strict=True))
     print_row(f"{product}: round trips", old, new, MOST_ROUND_TRIPS)
     return new <= old
 
 
-def print_header() -> None:
-    print(f"{'':44} {RELEASE:>9} {'now':>8} {'ratio':>6} {'target':>7}")
+def print_header(release: str) -> None:
+    print(f"{'':44} {release:>9} {'now':>8} {'ratio':>6} {'target':>7}")
 
 
 def print_row(figure: str, old: float, new: float, target: object) -> None:
@@ -179,25 +199,27 @@ def main() -> int:
     """Run the benchmark. Return 1 if a drill does not pass, or a figure with a target got worse."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--runs", type=int, default=5)
+    parser.add_argument("--release", default=RELEASE, help="the commit to compare with")
     parser.add_argument("--products", default="etcd,patroni,redis", help="for `round-trips`")
     parser.add_argument("parts", nargs="*", default=["cost", "round-trips", "distance", "loss"])
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the sandbox is removed
     parts = {
-        "cost": lambda: compare(measure, options.runs),
+        "cost": lambda: compare(measure, options.runs, options.release),
+        "requests": lambda: compare(requests, options.runs, options.release),
         "round-trips": lambda: min(
-            round_trips(name, options.runs) for name in options.products.split(",")
+            round_trips(name, options.runs, options.release) for name in options.products.split(",")
         ),
-        "distance": lambda: compare(distance, options.runs),
+        "distance": lambda: compare(distance, options.runs, options.release),
         "loss": lambda: min(stays_conclusive(name, options.runs) for name in ("etcd", "redis")),
     }
     return int(not min(parts[name]() for name in options.parts))
 
 
-def compare(measure, runs: int) -> bool:
+def compare(measure, runs: int, release: str) -> bool:
     with (
         tempfile.TemporaryDirectory() as folder,
-        versions(RELEASE) as environments,
+        versions(release) as environments,
         empty_hosts(Path(folder), "bench") as hosts,
     ):
         station = Workstation(hosts.fleet)
@@ -207,7 +229,7 @@ def compare(measure, runs: int) -> bool:
             {name: measure(station, environment) for name, environment in environments.items()}
             for _ in range(runs)
         ]
-    print_header()
+    print_header(release)
     is_worse = False
     for figure in rounds[0]["now"]:
         old, new = (statistics.median(r[name][figure] for r in rounds) for name in environments)

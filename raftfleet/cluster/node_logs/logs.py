@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.cluster.concurrently import meanwhile, on_each
+from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.process.node_process import CONSOLE
 from raftfleet.cluster.supervisors.external import ExternalSupervisor
 from raftfleet.domain.log_wording import is_notable_error
@@ -28,6 +28,7 @@ from raftfleet.systems.protocol import OUTPUT
 from raftfleet.util.clock import Deadline, SystemClock
 from raftfleet.util.redaction import mask_concealed
 from raftfleet.util.sizes import format_size
+from raftfleet.util.threads import alongside
 
 from .log_download import Excerpt, download_file, download_output, parse_within, shares, time_limit
 from .log_listing import Listing, LogFile
@@ -126,7 +127,7 @@ class NodeLogs:
         self._scanned = None
         try:
             self._parser.collected = self._remembered_at = self._recorder.cluster_state.t
-            with meanwhile(self._list) as listed:
+            with alongside(self._list) as listed:
                 if self._output_supervisor:
                     self._remembered = str(int(time.time()))  # in case the host is not up yet
                     reply = self._shell.ask("output.sh", timeout=_TIMEOUT, since="")
@@ -294,7 +295,7 @@ class NodeLogs:
             reason = f"the adapter of {self._system.name} does not implement `logs`"
             self._recorder.record(ev.LogMissing(node=self._node, path="(unknown)", reason=reason))
         try:
-            with meanwhile(self._list) as listed:
+            with alongside(self._list) as listed:
                 self._clocks.read(self._shell, precise=False)
             listing = listed.result()
         except RaftfleetError as error:

@@ -6,7 +6,8 @@ import threading
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster.concurrently import meanwhile, on_each
+from raftfleet.cluster.concurrently import on_each
+from raftfleet.util.threads import alongside
 
 from .activities import ActivityWatcher
 from .cpu_time import CpuTimeSampler
@@ -102,8 +103,7 @@ class ClusterWatch:
             yield
         finally:
             # Ending the hosts' commands need not delay the drill's clean-up.
-            stopped = self._stopping.enter_context(meanwhile(self._cpu_time.stop))
-            self._stopping.callback(stopped.result)
+            self._stopping.enter_context(alongside(self._cpu_time.stop))
             if self._peers:
                 self._peers.stop()
 

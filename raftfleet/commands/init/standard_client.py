@@ -16,12 +16,12 @@ from raftfleet.cluster.api.client_address import (
     clients_use_ssh,
 )
 from raftfleet.cluster.api.routes import is_loopback
-from raftfleet.cluster.concurrently import meanwhile
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.cluster.inspection.node_network import NodeNetwork, is_ip_address, read_network
 from raftfleet.errors import RaftfleetError
 from raftfleet.inventory.booleans import as_boolean
 from raftfleet.products import product_sections
+from raftfleet.util.threads import alongside
 
 from .coordinator import chosen_on
 from .environment import with_added
@@ -67,7 +67,7 @@ def _with_routes(cluster: FoundCluster, group: str) -> FoundCluster:
         # On the controller, a loopback address could lead to an unrelated server.
         if not servers or is_loopback(servers[0][0]):
             return
-        with meanwhile(lambda: _network(system, group, member, servers)) as reading:
+        with alongside(lambda: _network(system, group, member, servers)) as reading:
             reached = [] if clients_use_ssh(node) else in_parallel(servers, _connect)
         network = reading.result()
         if not any(reached[:1]) and (address := _listening_address(member, network, *servers[0])):

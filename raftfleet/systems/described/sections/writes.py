@@ -259,7 +259,7 @@ class _Hash(Keys, heading="`digest.read`"):
 class DigestSection(Keys, heading="`digest`"):
     """How to hash a node's data to compare replicas: the `digest` section of a YAML description.
 
-    Digests are read one node at a time. `compare_data=false` switches them off.
+    Digests are read one node at a time, unless the data is known to be small. `compare_data=false` switches them off.
     """
 
     reached = key(nested(_Revision, results=["until"]), required=True)
