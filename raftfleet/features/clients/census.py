@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from functools import cached_property
+from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.cluster.inspection.node_network import is_ip_address
@@ -25,10 +26,11 @@ if TYPE_CHECKING:
     from raftfleet.session.feature_run import RunContext
     from raftfleet.systems.protocol import ClientSession
 
+    from .events import Span
     from .settings import Settings
     from .sockets import Activity
 
-__all__ = ["BASELINE", "Census"]
+__all__ = ["BASELINE", "Census", "usual_pause"]
 
 _log = logging.getLogger(__name__)
 BASELINE: Final = 3.0
@@ -212,17 +214,23 @@ class Census:
             connections=sum(activity.connections for activity in activities.values()),
             requests=sum(activity.requests for activity in activities.values()),
             logins={node: names for node, names in logins.items() if names},
-            pause=self._pause([(s.first, s.last) for spans in recent.values() for s in spans]),
+            pause=usual_pause([*chain(*recent.values())], began, self._run.clock.monotonic()),
             shared=is_shared,
             accepted=self._settings.reason_to_accept(address, name),
         )
 
-    def _pause(self, spans: list[tuple[float, float]]) -> float | None:
-        """Return the longest time without a response, or None if responses did not recur."""
-        spans.sort()
-        if not spans or max(last for _, last in spans) - spans[0][0] < _REPEATED:
-            return None
-        now, longest, reached = self._run.clock.monotonic(), _REPEATED / 2, spans[0][1]
-        for first, last in [*spans[1:], (now - _REPEATED, now)]:
-            longest, reached = max(longest, first - reached), max(reached, last)
-        return round(longest, 2)
+
+def usual_pause(spans: Sequence[Span], began: float, now: float) -> float | None:
+    """Return the longest time without a response, or None if responses did not recur.
+
+    The first sample, at ``began``, shows only each node's latest response. The time between two
+    such responses was not observed, and is no pause.
+    """
+    since = max((span.first for span in spans if span.first <= began), default=began)
+    periods = sorted((span.first, span.last) for span in spans if span.last >= since)
+    if not periods or max(last for _, last in periods) - periods[0][0] < _REPEATED:
+        return None
+    longest, reached = _REPEATED / 2, periods[0][1]
+    for first, last in [*periods[1:], (now - _REPEATED, now)]:
+        longest, reached = max(longest, first - reached), max(reached, last)
+    return round(longest, 2)
