@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 from signal import SIGKILL
 from typing import TYPE_CHECKING, Protocol
@@ -337,13 +337,11 @@ class Cluster:
 
     def read_versions(self, names: Sequence[str]) -> dict[str, str]:
         """Query and record the nodes' software versions. Omit nodes that report no version."""
-
-        def ask(name: str) -> str:
-            with suppress(AccessError):
-                return self.system.version(self._accesses[name], timeout=_VERSION)
-            return ""
-
-        reported = {name: version for name, version in parallel_dict(ask, names).items() if version}
+        ask = catching(AccessError, partial(self.system.version, timeout=_VERSION))
+        responses = parallel_dict(lambda name: ask(self._accesses[name]), names)
+        reported = {
+            name: text for name, text in responses.items() if isinstance(text, str) and text
+        }
         for name, version in reported.items():
             self.recorder.record(ev.NodeVersion(node=name, version=version))
             warn_if_too_old(self.system.name, version)
@@ -442,11 +440,9 @@ class Cluster:
 
     # --- watching --------------------------------------------------------------------------
 
-    @contextmanager
-    def observing(self) -> Iterator[Callable[[], None]]:
+    def observing(self) -> AbstractContextManager[Callable[[], None]]:
         """Poll every node's status during the `with` block."""
-        with self._watching.observing() as check:
-            yield check
+        return self._watching.observing()
 
     @contextmanager
     def sampling(self) -> Iterator[None]:
@@ -638,8 +634,7 @@ class Cluster:
 
     def check_wipe(self, names: Sequence[str]) -> None:
         """Raise `NodeError` if raftfleet is not allowed to empty a data directory of these nodes."""
-        for error in on_each(names, lambda name: self.process(name).check_wipe()).values():
-            raise error
+        parallel_dict(lambda name: self.process(name).check_wipe(), names)
 
     def wipe(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:
         """Delete the data of stopped nodes. Return, by node, the directories that contained data.

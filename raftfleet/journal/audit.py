@@ -32,7 +32,6 @@ __all__ = [
     "PeerRefusal",
     "Trigger",
     "Unchecked",
-    "Unknown",
     "UnknownFact",
 ]
 
@@ -470,6 +469,3 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
         }
         text = ", ".join([*parts, *(f"{n} {label}" for label, n in optional.items() if n)])
         return f"INCOMPLETE, because {why}: {text}" if (why := self.why_incomplete) else text
-
-
-Unknown = UnknownFact

@@ -14,17 +14,7 @@ import msgspec
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = [
-    "Claim",
-    "Evidence",
-    "Holds",
-    "Unknown",
-    "UnknownClaim",
-    "Violated",
-    "decide",
-    "unknowns",
-    "worst",
-]
+__all__ = ["Claim", "Evidence", "Holds", "UnknownClaim", "Violated", "decide", "unknowns", "worst"]
 
 
 class Evidence(msgspec.Struct, frozen=True):
@@ -117,6 +107,3 @@ def worst(first: Claim, *others: Claim) -> Claim:
 def unknowns(claims: Iterable[Claim]) -> tuple[UnknownClaim, ...]:
     """Return the unknown claims in their order, without duplicates."""
     return tuple(dict.fromkeys(claim for claim in claims if isinstance(claim, UnknownClaim)))
-
-
-Unknown = UnknownClaim

@@ -73,11 +73,10 @@ class DigestReader:
         if largest > self._settings.max_size:
             size, limit = format_size(largest), format_size(self._settings.max_size)
             self._skip(revisions, f"{size} of data exceed compare_data_max_size ({limit})", number)
-        elif 0 < largest <= _SMALL and revisions:
-            until = min(revisions.values())
-            parallel_map(lambda name: self._hash(digests, [name], until, number), revisions)
         elif revisions:
-            self._hash(digests, list(revisions), min(revisions.values()), number)
+            until, is_small = min(revisions.values()), 0 < largest <= _SMALL
+            sequences = [[name] for name in revisions] if is_small else [list(revisions)]
+            parallel_map(lambda names: self._hash(digests, names, until, number), sequences)
 
     def _survey(
         self, digests: Digests, nodes: Sequence[str], number: int
@@ -85,16 +84,13 @@ class DigestReader:
         sizes = [0]
 
         def read_revision(name: str) -> int | str:
-            access = self._accesses[name]
-
-            def read_size() -> None:
-                sizes.append(self._system.data_size(access, timeout=REQUEST_TIMEOUT) or 0)
-
+            access, timeout = self._accesses[name], REQUEST_TIMEOUT
             try:
-                with alongside(read_size):
-                    revision = digests.reached(access, timeout=REQUEST_TIMEOUT)
+                with alongside(lambda: self._system.data_size(access, timeout=timeout)) as size:
+                    revision = digests.reached(access, timeout=timeout)
             except AccessError as error:
                 return str(error)
+            sizes.append(size.result() or 0)
             return revision or "no revision with a digest was reported"
 
         revisions: dict[str, int] = {}

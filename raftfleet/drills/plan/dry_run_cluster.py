@@ -278,8 +278,7 @@ class DryRunModules(Mapping[str, "Module"]):
 
     def __getitem__(self, name: str) -> Module:
         module = self._modules[name]
-        computes = name in _COMPUTING
-        return module if computes else cast("Module", _DryRunModule(module, self._cluster))
+        return module if name in _COMPUTING else cast("Module", _Stub(module, self._cluster))
 
     def __contains__(self, name: object) -> bool:
         return name in self._modules
@@ -291,7 +290,7 @@ class DryRunModules(Mapping[str, "Module"]):
         return len(self._modules)
 
 
-class _DryRunModule:
+class _Stub:
     """A stub for a module that would act on a host."""
 
     local = True

@@ -39,13 +39,11 @@ class _Trigger:
         self._cluster.moment = (node, self._condition)
         return node
 
-    def record_outcome(self, nodes: Collection[str], reason: str = "") -> None:
+    def record_outcome(self, _nodes: Collection[str], _reason: str = "") -> None:
         """End the simulation of a fault that waited for a `while:` condition, such as a snapshot.
 
-        Later steps of the plan are no longer labelled with that condition. The arguments matter
-        only in a real drill.
+        Later steps of the plan are no longer labelled with that condition.
         """
-        del nodes, reason
         self._cluster.moment = None
 
 
