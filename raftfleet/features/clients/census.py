@@ -159,9 +159,8 @@ class Census:
 
     @cached_property
     def _names(self) -> dict[str, str]:
-        return dict.fromkeys(self._controllers(), "the controller") | inventory_names(
-            self._run.fleet
-        )
+        controllers = {address: f"{address} (controller)" for address in self._controllers()}
+        return controllers | inventory_names(self._run.fleet)
 
     def _others(self) -> dict[str, dict[str, Activity]]:
         """Return the traffic of the addresses that belong neither to the nodes nor to raftfleet."""

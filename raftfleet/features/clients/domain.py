@@ -34,9 +34,8 @@ def blamed_clients(
     if is_everywhere(rejection, checked):
         return []
     present = [c for c in found.clients if checked.requests.get(c.address, {}).get(rejection.node)]
-    suspects = checked.suspects.get(rejection.node, ())
     if rejection.kind == READ_ONLY:
-        candidates = [client for client in present if not suspects or client.address in suspects]
+        candidates = _possible_writers(present, rejection.node, checked)
         if any(_tries_each_node(client, rejection, checked) for client in candidates):
             return []
         return [c for c in candidates if _stays_on_follower(c, rejection.node, found, checked)]
@@ -59,13 +58,25 @@ def is_everywhere(rejection: Rejection, checked: RejectionsChecked) -> bool:
     )
 
 
+def _possible_writers(present: list[Client], node: str, checked: RejectionsChecked) -> list[Client]:
+    """Leave out the clients that were only seen reading, if another one can be the writer.
+
+    A client that also uses other followers is not that writer, because they would reject it too.
+    """
+    others = [c for c in present if c.address not in checked.harmless.get(node, ())]
+    has_writer = any(checked.requests[c.address].keys() <= {node, checked.leader} for c in others)
+    return others if has_writer or checked.suspects.get(node) else present
+
+
 def _tries_each_node(client: Client, rejection: Rejection, checked: RejectionsChecked) -> bool:
-    """Return whether a client that has found the new leader can account for all rejections."""
+    """Return whether a client that reaches the leader too can account for all rejections.
+
+    With a single follower, that includes a health check that writes to every node.
+    """
     requests = checked.requests[client.address]
-    has_moved = checked.leader not in client.nodes
-    return has_moved and 2 * min(requests.get(checked.leader, 0), requests[rejection.node]) > (
-        rejection.count
-    )
+    on_both = min(requests.get(checked.leader, 0), requests[rejection.node])
+    is_plausible = checked.leader not in client.nodes or len(checked.followers) == 1
+    return is_plausible and 2 * on_both > rejection.count
 
 
 def _stays_on_follower(

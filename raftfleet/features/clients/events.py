@@ -148,7 +148,9 @@ class RejectionsChecked(Event, frozen=True, kw_only=True, tag="clients.rejection
         leader: The leader at that time, if it is the only node that accepts writes.
         timeout: The seconds after ``since`` by which clients have to have recovered.
         requests: The requests in that period, by the client's address and by node.
-        suspects: For each node, the addresses whose latest command was of a rejected kind.
+        followers: The running nodes other than ``leader``.
+        suspects: For each node, the clients whose latest command was ever of a rejected kind.
+        harmless: For each node, the clients whose latest command was known, and never of that kind.
         unknown: For each node whose rejections could not be read, the reason.
         move_back: How to make the former leader the leader again, if that is possible.
     """
@@ -158,6 +160,8 @@ class RejectionsChecked(Event, frozen=True, kw_only=True, tag="clients.rejection
     leader: str = ""
     rejections: tuple[Rejection, ...] = ()
     requests: dict[str, dict[str, int]] = msgspec.field(default_factory=dict)
+    followers: tuple[str, ...] = ()
     suspects: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
+    harmless: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     unknown: dict[str, str] = msgspec.field(default_factory=dict)
     move_back: str = ""

@@ -18,11 +18,12 @@ from .events import ClientsFollowed, ClientsFound, RejectionsChecked, Span
 from .rejections import RejectionCounter
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
     from contextlib import AbstractContextManager
 
     from raftfleet.cluster import Control
     from raftfleet.drills.declaration import Declaration
+    from raftfleet.systems.protocol import ClientSession
     from raftfleet.util.waiting import Stop
 
     from .census import Census
@@ -38,6 +39,26 @@ _READING: Final = 1.0
 _MOST_SPANS: Final = 40
 _REPORTED_AFTER: Final = 5.0
 """A host whose latest sample is older than this many seconds counts as unobserved."""
+
+
+class _LatestCommands:
+    """Remembers whether a client's sessions on a node were ever seen with a rejected command."""
+
+    def __init__(self) -> None:
+        self._is_suspect: dict[str, dict[str, bool]] = defaultdict(dict)
+
+    def add(self, sessions: Mapping[str, Sequence[ClientSession]], clients: set[str]) -> None:
+        for node, listed in sessions.items():
+            known = self._is_suspect[node]
+            for session in listed:
+                if session.address in clients and not (session.internal or session.suspect is None):
+                    known[session.address] = bool(known.get(session.address) or session.suspect)
+
+    def addresses(self, *, suspect: bool) -> dict[str, tuple[str, ...]]:
+        return {
+            node: tuple(address for address in known if known[address] is suspect)
+            for node, known in self._is_suspect.items()
+        }
 
 
 class DrillClients(Participant):
@@ -146,7 +167,7 @@ class DrillClients(Participant):
         counter = RejectionCounter(cluster, with_logs=True)
         counter.read(nodes)
         since, before = self._clock.monotonic(), self._requests({})
-        timeout, suspects = cluster.settings.wait_timeout, defaultdict[str, set[str]](set)
+        timeout, commands = cluster.settings.wait_timeout, _LatestCommands()
 
         def checked() -> RejectionsChecked:
             return RejectionsChecked(
@@ -155,7 +176,9 @@ class DrillClients(Participant):
                 leader=self._census.leader,
                 rejections=counter.rejections(self._baseline),
                 requests=self._requests(before),
-                suspects={node: tuple(sorted(found)) for node, found in suspects.items()},
+                followers=tuple(node for node in nodes if node != self._census.leader),
+                suspects=commands.addresses(suspect=True),
+                harmless=commands.addresses(suspect=False),
                 unknown=self._unreadable(counter),
                 move_back=self._move_back(),
             )
@@ -168,8 +191,8 @@ class DrillClients(Participant):
                     counter.read(nodes)
                     rejecting = {r.node for r in checked().rejections if not r.address}
                     if rejecting and self._clock.monotonic() < since + GRACE:
-                        for node, listed in parallel_dict(self._census.sessions, rejecting).items():
-                            suspects[node] |= {s.address for s in listed if s.suspect}
+                        listed = parallel_dict(self._census.sessions, rejecting)
+                        commands.add(listed, {*before, *self._census.late()})
                     last, now = self._last_blamed(checked()), self._clock.monotonic()
                     if last >= since + timeout or now >= max(since + window, last + GRACE):
                         break

@@ -22,13 +22,14 @@ class ClientSession:
     Attributes:
         address: The IP address from which it comes.
         internal: Whether it belongs to the cluster itself, such as a replica or a Sentinel.
-        suspect: Whether its latest command is of a kind that the node has rejected.
+        suspect: Whether its latest command is of a kind that the node has rejected, or None if
+            that is unknown.
     """
 
     address: str
     login: str = ""
     internal: bool = False
-    suspect: bool = False
+    suspect: bool | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -45,7 +45,7 @@ def read_sessions(
             str(entry["address"]),
             str(entry.get("login") or ""),
             internal=bool(entry.get("internal")),
-            suspect=entry.get("command") in rejected,
+            suspect=entry["command"] in rejected if entry.get("command") else None,
         )
         for entry in entries
         if entry.get("address")

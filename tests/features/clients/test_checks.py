@@ -175,8 +175,18 @@ def test_a_rejection_is_not_blamed_on_an_agent_or_on_a_reader() -> None:
         return judge(journal).features[ApplicationClients].halted
 
     assert message() == f"n1 rejects one of the clients {APP}, {OTHER}"
-    assert message(suspects={"n1": (APP,)}) == f"n1 rejects the client {APP}"
-    assert not message(suspects={"n1": ("192.0.2.99",)})
+    reader = {"n1": (OTHER,)}
+    assert message(suspects={"n1": (APP,)}, harmless=reader) == f"n1 rejects the client {APP}"
+    assert message(harmless=reader) == f"n1 rejects the client {APP}"  # its connections are short
+    assert message(harmless={"n1": (APP, OTHER)}) == message()  # its writes are rare
+    assert not message(suspects={"n1": ("192.0.2.99",)}, harmless={"n1": (APP, OTHER)})
+
+
+def test_a_reader_is_not_blamed_for_a_health_check_of_two_nodes() -> None:
+    requests = {APP: {"n1": 900}, OTHER: {"n1": 300, "n2": 300}}
+    checked = {"requests": requests, "followers": ("n1",)}
+    clients = (client(), client(OTHER, ("n1", "n2")))
+    assert findings(drill(STAYS, *clients, rejections=({},), checked=checked)) == [Severity.WARNING]
 
 
 def test_a_reader_is_not_blamed_for_a_client_that_tries_each_node() -> None:

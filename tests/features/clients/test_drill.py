@@ -97,7 +97,11 @@ class World:
 
     def _sessions(self, _node: str, **_: float) -> list[ClientSession]:
         self.queries += 1
-        return [ClientSession(SENTINEL, internal=True), ClientSession(APP, "shop")]
+        return [
+            ClientSession(SENTINEL, internal=True, suspect=True),
+            ClientSession(NODE_HOST, suspect=True),
+            ClientSession(APP, "shop", suspect=False),
+        ]
 
     def _counters(self, node: str, **_: float) -> list[Rejections]:
         self.queries += 1

@@ -29,10 +29,10 @@ cmdstat_incr:calls=0,usec=0,usec_per_call=0.00,rejected_calls=20,failed_calls=0\
 
 def test_redis_lists_its_sessions() -> None:
     assert system_named("redis").sessions(saying(node("n1"), CLIENT_LIST), timeout=1) == [
-        ClientSession("10.0.0.2", "default", internal=True),
-        ClientSession("10.0.0.7", "default", internal=True),
+        ClientSession("10.0.0.2", "default", internal=True, suspect=False),
+        ClientSession("10.0.0.7", "default", internal=True, suspect=False),
         ClientSession("fd00::8", "shop", suspect=True),
-        ClientSession("10.0.0.9"),
+        ClientSession("10.0.0.9", suspect=False),
     ]
 
 
