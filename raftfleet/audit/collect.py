@@ -141,6 +141,7 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
     # A node that is down is a finding, not a failure of the audit.
     expected = [node for node in nodes if _is_expected(node)]
     diagnoses = merged(chain(*parallel_map(NodeFacts.diagnoses, expected, limit=_PARALLEL)))
+    denied = {node.node.name for node in nodes if node.is_denied}
     refusals = _on_each(nodes, NodeFacts.peer_refusals) if _uses(rules, _REFUSALS) else []
     collected = ClusterFacts(
         cluster=target.name,
@@ -156,15 +157,15 @@ def collect(target: Target, rules: RuleSet) -> ClusterFacts:
             for node in nodes
             if not rules.is_subset
         },
-        denials=masked_value(tuple(str(d.text) for d in diagnoses if d.is_of_login)),
+        denials=masked_value(tuple(str(d.text) for d in diagnoses if denied & d.messages.keys())),
         diagnoses=masked_value(diagnoses),
         peer_refusals=masked_value((*chain(*refusals),)),
     )
-    probes_clients, is_denied = _uses(rules, UNREACHABLE), any(node.is_denied for node in nodes)
+    probes_clients = _uses(rules, UNREACHABLE)
     collected = msgspec.structs.replace(
         collected,
         replicas=_replicas(target, rules, nodes, shared),
-        unlisted=None if is_denied else target.unlisted(_statuses(nodes)),
+        unlisted=None if denied else target.unlisted(_statuses(nodes)),
         client_probes=probe_client_addresses(nodes, target.clients) if probes_clients else None,
     )
     if not rules.reads_data:

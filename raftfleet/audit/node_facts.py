@@ -226,7 +226,9 @@ class NodeFacts:
     def diagnoses(self) -> list[Diagnosis]:
         """Return why the node, or some of its facts, could not be read. This also updates `error`."""
         failure = self._failure
-        if isinstance(failure, AccessError):
+        if isinstance(failure, AccessError) and self._rules.is_subset:
+            failure = None  # in a drill, a test for TLS would add errors to the node's log
+        elif isinstance(failure, AccessError):
             failure = diagnose(self._system, self._access, failure, self._shell.transport)
             self._failure, self.error = failure, failure.messages[self.node.name]
         denials = [d for d in self._denials.values() if d != failure]
