@@ -30,6 +30,8 @@ __all__ = ["ClientsReport"]
 
 _LANES: Final = 8
 _DETAILS: Final = 30
+_RESPONSES: Final = "attempt ok of-client"
+_OUTAGE: Final = "attempt failed of-client"
 
 
 class ApplicationClient(TypedDict):
@@ -60,6 +62,7 @@ class ClientsReport(FeatureReport):
     """Shows what became of each client."""
 
     json_type = _Keys
+    legend = ((_RESPONSES, "responses to a client"), (_OUTAGE, "client not served"))
 
     def rows(self, drill: DrillSummary) -> Iterator[ResultRow]:
         """Yield the line `clients`. It is routine if no other client was seen."""
@@ -107,7 +110,7 @@ class ClientsReport(FeatureReport):
         for address, label in [*labels.items()][:_LANES]:
             marks = [
                 Mark(
-                    "attempt ok",
+                    _RESPONSES,
                     Interval(span.since, span.first),
                     Interval(span.last, span.last),
                     text=f"{node} responded to {label}",
@@ -125,7 +128,7 @@ def _marks(fate: ClientFate) -> Iterator[Mark]:
     text = f"{fate.client.label}: {_outcome(fate, in_full=True)}"
     if fate.gap and fate.outage:
         start, end = (Interval(t, t) for t in fate.gap)
-        yield Mark("attempt failed", start, end, text=text, label=duration_range(fate.outage))
+        yield Mark(_OUTAGE, start, end, text=text, label=duration_range(fate.outage))
     if fate.rejection:
         at = Interval(fate.rejection.last, fate.rejection.last)
         yield Mark("found violation", at, text=text, label="still rejected")

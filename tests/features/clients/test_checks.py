@@ -15,6 +15,7 @@ from raftfleet.features.clients.events import (
     RejectionsChecked,
     Span,
 )
+from raftfleet.features.clients.report import ClientsReport
 from raftfleet.features.clients.result import CHECK, ApplicationClients
 from raftfleet.judge.history.extract import entries_of
 from raftfleet.judge.metrics import run_metrics
@@ -259,6 +260,9 @@ def test_the_outage_counts_against_the_limit_only_on_request(limited) -> None:
     assert findings(journal) == [Severity.VIOLATION] * limited
 
 
-def test_many_clients_take_one_short_line() -> None:
+def test_many_clients_take_one_short_line_and_few_lanes() -> None:
     journal = drill(FOLLOWS, *(client(f"192.0.2.{number}") for number in range(1, 201)))
     assert row(journal) == f"{APP} served again after 5.4-6.0 s (and 199 more)"
+    lanes = [*ClientsReport().lanes(judge(journal), journal)]
+    assert len(lanes) == 8
+    assert [mark.label for mark in lanes[0].marks] == ["n1", "5.4-6.0 s", "n2"]
