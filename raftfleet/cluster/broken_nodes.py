@@ -87,9 +87,9 @@ class BrokenNodes:
             return
         match event:
             case ev.NodeStartIntent() | ev.NodeStarted():
-                entry = _Return(event.t, is_start=True, last_missing=event.t)
-                entry = self._returns.setdefault(event.node, entry)
-                entry.is_start, entry.down_since = True, math.inf
+                earlier = self._returns.get(event.node)
+                since = earlier.since if earlier else event.t
+                self._returns[event.node] = _Return(since, is_start=True, last_missing=event.t)
             case ev.NodeStopIntent() | ev.MemberChangeIntent() | ev.NodeWiped():
                 self._returns.pop(event.node, None)
             case ev.FaultIntent():
@@ -116,11 +116,16 @@ class BrokenNodes:
                 if (entry := self._returns.get(event.progress.node)) and len(entry.pids) <= 1:
                     entry.given_up = ""
             case ev.TaskStarted():
-                self._modules[event.task] = event.module.rpartition(".")[2]
+                module = self._modules[event.task] = event.module.rpartition(".")[2]
+                if module not in _NO_REPAIR and not module.startswith("raft_"):
+                    self._begin_anew(event.t)
             case ev.TaskResult(status="ok" | "changed"):
                 if self._modules.get(event.task) not in _NO_REPAIR:
-                    for node, entry in [*self._returns.items()]:
-                        self._returns[node] = _Return(event.t, entry.is_start, event.t)
+                    self._begin_anew(event.t)
+
+    def _begin_anew(self, t: float) -> None:
+        """Forget what is known about the nodes, because a task can repair them or stop them."""
+        self._returns = {n: _Return(t, is_start=False, last_missing=t) for n in [*self._returns]}
 
     def missing(self) -> dict[str, float]:
         """Return the nodes that are not back from a start or a fault, with the time of that event."""

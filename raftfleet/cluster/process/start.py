@@ -298,7 +298,8 @@ class Starter:
         nodes. Raises `NodeError` if it exits or is not up by the deadline that ``within``
         creates. A node that is still advancing at the overall limit is left to finish.
         """
-        self._raise_if_broken([process.name], self._clock.monotonic())
+        if process.name in self._recorder.cluster_state.stopped_by_us:  # its launch can have hung
+            self._raise_if_broken([process.name], self._clock.monotonic())
         self._bootstrap_node = process.name if begins else ""
         preparation = within()
 

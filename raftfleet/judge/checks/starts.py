@@ -11,6 +11,7 @@ next drill fails without injecting a fault.
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -40,6 +41,8 @@ if TYPE_CHECKING:
 __all__ = ["STARTS", "unformed_cluster"]
 
 _LONGEST = 400
+_GO_FRAME = re.compile(r"\s*[\w.-]+/\S+\(.*\)")
+"""A frame of a Go stack trace, whose function can be named like an error, such as `Panicf`."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -251,7 +254,7 @@ def _printed_error(window: DrillFacts, node: str, since: float) -> str:
     for result in window.of(ev.TaskResult):
         problem, _, output = str(result.result.get("msg", "")).partition(LAST_LINES)
         if result.t >= since and problem.startswith(f"{node} "):
-            lines = output.splitlines()
+            lines = [line for line in output.splitlines() if not _GO_FRAME.fullmatch(line)]
             errors = [trace.exception for trace in stack_traces(lines)]
             if errors := errors or [line for line in lines if describes_error(line)]:
                 return errors[-1].strip()

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
 __all__ = ["BrokenNode", "about_broken_nodes", "broken_nodes"]
 
-_OF_RETURN: Final = ("starts", "rejoins", "converges")
-"""The checks whose violations report that a node is not back."""
+_OF_RETURN: Final = ("starts", "rejoins", "converges", "logs-clean")
+"""The checks whose violations report that a node is not back, or why."""
 _ADVANCING: Final = 15.0
 """A node that has advanced within these seconds of the drill's end is still recovering."""
 _REPEATED: Final = 3
@@ -32,7 +32,7 @@ _REBUILD: Final = ". Only if its data is damaged, back it up and then "
 
 
 class BrokenNode(Record, frozen=True):
-    """A node that was not back when a drill ended, and that had logged an error or was given up.
+    """A node that was not back when a drill ended, and had exited, logged an error or been given up.
 
     Attributes:
         error: The most probable cause in its log, or "".
@@ -49,10 +49,10 @@ class BrokenNode(Record, frozen=True):
 def broken_nodes(window: DrillFacts) -> tuple[BrokenNode, ...]:
     """Return the nodes that the drill has left broken."""
     errors, given_up = window.of(NodeErrorSeen), window.of(NodeGivenUp)
-    if not (errors or given_up) or window.drill.leaves == "down":
-        return ()
     state = window.after
     down = {*state.nodes_in_state(ProcessState.DOWN, now=window.end)}
+    if not (errors or given_up or down) or window.drill.leaves == "down":
+        return ()
     absent = down.union(*(problem.nodes for problem in disagreements(state, now=window.end)))
     broken, recovery = [], node_recovery(window.cluster.system if window.cluster else "")
     for node in sorted(absent):
@@ -61,7 +61,8 @@ def broken_nodes(window: DrillFacts) -> tuple[BrokenNode, ...]:
         since = max(actions, default=window.start)
         logged = [e for e in errors if e.node == node and e.t > since]
         has_failed = any(e.node == node and e.t > since for e in given_up)
-        has_failed |= bool(logged) and node in down
+        was_started = any(e.node == node and e.t > since for e in window.of(ev.NodeStarted))
+        has_failed |= node in down and (was_started or bool(logged))
         if not (has_failed or (logged and not _is_advancing(window, node))):
             continue
         error = next((e.message for e in sorted(logged, key=lambda e: not e.is_probable_cause)), "")

@@ -9,6 +9,7 @@ import pytest
 
 from raftfleet.domain.node_recovery import node_recovery
 from raftfleet.drills.recovery_watch import RecoveryWatch
+from raftfleet.errors import NodeError
 from raftfleet.journal import events as ev
 from raftfleet.journal.progress import NodeErrorSeen, NodeGivenUp
 from raftfleet.journal.values import Incarnation, Interval
@@ -17,7 +18,7 @@ from raftfleet.judge.report.console import ClusterLines
 from raftfleet.products import products_with
 from raftfleet.systems.log_tally import Line, tally
 
-from .test_slow_recovery import TIMEOUT, WAITS, BusyCluster, hung, slow
+from .test_slow_recovery import TIMEOUT, WAITS, BusyCluster, await_start, hung, slow
 
 CERTIFICATE = 'could not load server certificate file "gone.crt": No such file or directory'
 OF_APPLICATION = 'password authentication failed for user "shop"'
@@ -162,6 +163,36 @@ def test_a_node_that_has_failed_for_good_does_not_get_the_whole_timeout(restarts
     assert cluster.waits.converged(None, ["n3"])
     assert cluster.seconds <= seconds
     assert reason in cluster.of(NodeGivenUp)[0].reason
+
+
+def test_a_node_that_a_task_has_stopped_is_not_given_up():
+    cluster = Restart(hung)
+    say = cluster.say
+    cluster.say = lambda *words, applied: say(*words, applied=applied, names=("n1", "n2"))
+    cluster.run_task("shell")
+    process = Incarnation(3, 1, 1)
+    cluster.recorder.record(
+        ev.NodeExited(node="n3", incarnation=process, at=Interval(0, 0), status=0)
+    )
+    cluster.waits.sleep_for(30, "the drill's next step")
+    assert not cluster.of(NodeGivenUp)
+
+
+def test_a_launch_that_has_hung_is_not_repeated(monkeypatch):
+    cluster, launches = Restart(hung), []
+    say = cluster.say
+    cluster.say = lambda *words, applied: say(*words, applied=applied, names=("n1", "n2"))
+    cluster.recorder.record(ev.NodeStopIntent(node="n3", signal="KILL", grace=1))
+    cluster.recorder.record(ev.NodeFound(node="n3", incarnation=None))
+
+    def launch(**_):
+        launches.append(cluster.recorder.record(ev.NodeStartIntent(node="n3")))
+        cluster.waits.sleep_for(2 * TIMEOUT, "ExecStartPre=")
+        raise NodeError("n3 was not started")
+
+    assert await_start(cluster, monkeypatch, launch) == "n3 was not started"
+    assert "n3 cannot start, because" in await_start(cluster, monkeypatch, launch)
+    assert len(launches) == 1
 
 
 @pytest.mark.parametrize("product", products_with("recovery.yml"))
