@@ -6,7 +6,6 @@ import shlex
 import subprocess
 from unittest.mock import MagicMock
 
-import jinja2
 import pytest
 
 from raftfleet.audit import stop_facts
@@ -34,33 +33,26 @@ def progress(system: str, **facts) -> dict[str, int]:
     return {e["activity"]: e["done"] for e in reader(system, **facts).get("stop_progress")}
 
 
+def saved(directory, set_pid: str, *wrapper: str) -> dict[str, int]:
+    script = rules_of("redis").facts["saved_bytes"].script.text
+    command = f"directories={shlex.quote(str(directory))}; {set_pid}\n{script}"
+    output = subprocess.check_output([*wrapper, "sh", "-c", command], text=True)
+    return progress("redis", saved_bytes=output.strip())
+
+
 @pytest.mark.covers("saved_bytes")
 def test_redis_reports_the_size_of_its_final_snapshot(tmp_path) -> None:
-    def saved() -> dict[str, int]:
-        environment = jinja2.Environment()
-        environment.filters["quote"] = shlex.quote
-        request = environment.from_string(rules_of("redis").facts["saved_bytes"].request)
-        command = f"node_pid={NO_PROCESS}; {request.render(data_directories=[str(tmp_path)])}"
-        output = subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=False)
-        return progress("redis", saved_bytes=output.stdout.strip())
-
     (tmp_path / "temp-8.rdb").write_bytes(b"of a background save")
-    assert saved() == {}
+    assert saved(tmp_path, f"node_pid={NO_PROCESS}") == {}
     (tmp_path / f"temp-{NO_PROCESS}.rdb").write_bytes(b"x" * 4711)
-    assert saved() == {"save": 4711}
+    assert saved(tmp_path, f"node_pid={NO_PROCESS}") == {"save": 4711}
 
 
 @pytest.mark.root
 def test_redis_names_its_snapshot_after_the_pid_in_its_own_namespace(tmp_path) -> None:
     (tmp_path / "temp-1.rdb").write_bytes(b"x" * 4711)
-    environment = jinja2.Environment()
-    environment.filters["quote"] = shlex.quote
-    request = environment.from_string(rules_of("redis").facts["saved_bytes"].request)
-    # Without a new /proc, its first field is the PID on the host.
-    command = (
-        f"read node_pid _ </proc/self/stat; {request.render(data_directories=[str(tmp_path)])}"
-    )
-    assert subprocess.check_output(["unshare", "--pid", "--fork", "sh", "-c", command]) == b"4711\n"
+    host_pid = "read node_pid _ </proc/self/stat"  # /proc is still that of the host
+    assert saved(tmp_path, host_pid, "unshare", "--pid", "--fork") == {"save": 4711}
 
 
 @pytest.mark.parametrize(

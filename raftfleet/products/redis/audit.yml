@@ -310,10 +310,8 @@ facts:
     if_unknown: {is_routine_rewrite: false}
   stop_duration: {applies: info.rdb_last_bgsave_time_sec | int > 1 or info.used_memory | int > 20000000, function: redis.stop_duration}
   saved_bytes:
-    about: The size of the snapshot that the main process is writing, as it does during a shutdown. Its name has the PID in the node's own namespace.
-    command: >-
-      own_pid=$(awk '/^NSpid:/ {print $NF}' "/proc/$node_pid/status" 2>/dev/null);
-      find -H {{ data_directories | map('quote') | join(' ') }} -maxdepth 1 -name "temp-${own_pid:-$node_pid}.rdb" -exec stat -c %s {} +
+    about: The size of the snapshot that the main process is writing, as it does during a shutdown.
+    command: {file: scripts/saved_bytes.sh, with: {directories: data_directories}}
     as_node: true
   stop_progress: "[{'activity': 'save', 'done': saved_bytes | int}] if saved_bytes.isdecimal() else []"
   snapshot_waits: {function: redis.snapshot_waits}
