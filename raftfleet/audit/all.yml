@@ -490,7 +490,7 @@ rules:
 
   peers-refused:
     about: >-
-      A setting of a node, such as Redis's protected mode, refuses connections from all other hosts, and so from its peers. That is
+      A setting of a node, such as a protected mode, refuses connections from all other hosts, and so from its peers. That is
       critical if at most one node accepts them.
     kind: role
     applies: peer_refusals
