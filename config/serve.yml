@@ -3,7 +3,7 @@
 # A schedule has either `cron:` (minute, hour, day of month, month, day of week) or an interval in `every:`. An interval
 # that divides a day evenly is aligned to midnight UTC. A missed run is skipped, not run later.
 
-# cluster: etcd            # the cluster to monitor and drill, if the inventory has several; --cluster overrides it
+# cluster: etcd            # the only cluster to monitor and drill; by default all are monitored. --cluster overrides it
 poll_interval: 1s          # how often each node is polled; a running drill polls every 20 ms
 audit_every: 1h            # how often the cluster is audited, which only reads; false turns it off
 time_zone: UTC             # the time zone of `pause:`, and of schedules that do not set their own
@@ -18,6 +18,7 @@ drills: []
 #
 #  - name: leaders                   # the `schedule` label in metrics; defaults to the drill's name
 #    drill: [stop-node, rejoin-node] # run in order, as a single run
+#    cluster: [orders, etcd]         # the clusters to drill, one after the other; defaults to the default cluster
 #    every: 6h
 #    time_zone: Europe/Berlin
 #    messaging: true         # like --messaging; also false, or a list of clients

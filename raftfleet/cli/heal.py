@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 def command(shared: SharedOptions, exports: ExportOptions) -> int:
     """Undo the faults of a killed run, restart the nodes it stopped, and release its lock.
 
-    A member that the run had removed is added to the cluster again. The run's test keys are deleted
+    All clusters of the inventory are healed, each DCS before the clusters that use it, unless
+    --cluster selects one. A member that the run had removed is added to the cluster again. The run's test keys are deleted
     if its run directory is found under --runs. Each action is printed.
 
     The lock of a run that is still active is not released. Nodes that were stopped on purpose, by
@@ -30,10 +31,8 @@ def command(shared: SharedOptions, exports: ExportOptions) -> int:
     The exit code is 0 if everything was restored, 2 if another run is active or a node does not
     start, and 4 if a host is unreachable.
     """
-    from raftfleet.commands.heal import heal
-    from raftfleet.session import Session
+    from raftfleet.commands.heal import heal_clusters
     from raftfleet.util.suggestions import runnable
 
-    with Session(shared.for_session("heal", retry=False, exports=exports)) as session:
-        argv = Caller.current().argv
-        return heal(session, lambda line: click.echo(runnable(line, argv)))
+    options, argv = shared.for_session("heal", retry=False, exports=exports), Caller.current().argv
+    return heal_clusters(options, lambda line: click.echo(runnable(line, argv)))

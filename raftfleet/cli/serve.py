@@ -62,11 +62,13 @@ def command(
     report_access: ReportAccess,
     check: bool,
 ) -> int:
-    """Monitor a cluster continuously, serve Prometheus metrics and run scheduled drills.
+    """Monitor clusters continuously, serve Prometheus metrics and run scheduled drills.
+
+    It covers all clusters of the inventory, unless --cluster selects one.
 
     \b
     /                     the schedules, and the history of all drills with their reports
-    /metrics              metrics of the cluster, of past drills and of this process
+    /metrics              metrics of the clusters, of past drills and of this process
     /probe?target=GROUP   polls the cluster in that inventory group once
     /-/healthy            succeeds while monitoring is running
     /-/ready              succeeds once every node has been polled

@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING
 
 from raftfleet.cluster.api.direct_address import direct_address
 from raftfleet.cluster.locking.heal import take_over
-from raftfleet.errors import ExitCode, JournalError, worst
+from raftfleet.errors import ExitCode, InterruptedRun, JournalError, RaftfleetError, worst
 from raftfleet.faults import undo_residue
 from raftfleet.journal import failover_obstacles, fold, read_journal
 from raftfleet.journal.events import DrillStarted, RunEnded
 from raftfleet.judge.verdict import judge
+from raftfleet.project.each_cluster import each_cluster
+from raftfleet.session.session import Session
 from raftfleet.systems.protocol import AccessError
 from raftfleet.util.messages import say
 from raftfleet.workload.residual_keys import find_residual_keys, remove
@@ -23,10 +25,32 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.cluster import Control
-    from raftfleet.session.session import Session
+    from raftfleet.session import RunOptions
     from raftfleet.workload.residual_keys import ResidualKeys
 
-__all__ = ["heal", "nodes_left_down"]
+__all__ = ["heal", "heal_clusters", "nodes_left_down"]
+
+
+def heal_clusters(options: RunOptions, report: Callable[[str], None]) -> ExitCode:
+    """Heal each cluster, and return the worst exit code. An error in one does not stop the others."""
+    clusters, codes = each_cluster(options), []
+    for name, selected in clusters.items():
+        prefix = f"{name}: " * (len(clusters) > 1)
+        try:
+            with Session(selected) as session:
+                codes.append(heal(session, partial(_report, report, prefix)))
+        except RaftfleetError as error:
+            if not prefix or isinstance(error, InterruptedRun):
+                raise
+            say(f"{prefix}{error}")
+            codes.append(error.exit_code)
+        if ExitCode.INTERRUPTED in codes:
+            break
+    return worst(codes)
+
+
+def _report(report: Callable[[str], None], prefix: str, line: str) -> None:
+    report(prefix + line)
 
 
 def heal(session: Session, report: Callable[[str], None]) -> ExitCode:

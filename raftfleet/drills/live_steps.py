@@ -74,6 +74,8 @@ class LiveSteps:
         check_access(control, writes=drill.writes)
         control.cluster.settings.compare()
         control.acquire_lock()
+        if drill.run_kind.controls_faults:
+            control.other_clusters.lock_dependents()
         control.cluster.describe()
         read_supervision = partial(control.cluster.supervision, fresh=True)
         with alongside(read_supervision) as supervision:

@@ -101,8 +101,13 @@ class ClusterAccess:
                 control, dcs, count, seconds
             ),
         )
+        name = related.selected_name
         control.other_clusters = OtherClusters(
-            control, related.selected_name, related.topology, related.control_named
+            control,
+            name,
+            related.topology,
+            related.control_named,
+            dependents=[each.name for each in self._run.fleet.clusters if name in each.depends_on],
         )
         return control
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import time
 from typing import TYPE_CHECKING
@@ -15,6 +16,7 @@ from raftfleet.journal import read_journal
 from raftfleet.journal.events import FaultAcrossClusters
 from raftfleet.util.clock import Deadline, SystemClock
 from tests.e2e.conftest import only_in_soak, soak_only
+from tests.e2e.daemon import serving
 from tests.products.redis.cluster import redis_pair
 
 from .links import nft
@@ -80,6 +82,55 @@ def test_a_zone_with_two_of_three_sentinels_is_refused(zoned: Fleet) -> None:
 
 
 @only_in_soak
+def test_a_cluster_and_its_sentinels_are_never_drilled_at_the_same_time(zoned: Fleet) -> None:
+    def drill(name: str, cluster: str, *tasks: dict) -> tuple:
+        declared = {"id": name, "expects": ["converges"]}
+        play = {
+            "hosts": "{{ raft_group }}",
+            "gather_facts": False,
+            "drill": declared,
+            "tasks": [*tasks],
+        }
+        playbook = zoned.write(f"{name}.yml", yaml.safe_dump([play]))
+        return "drill", playbook, *inventories(zoned), "--cluster", cluster
+
+    here = {"delegate_to": "localhost", "run_once": True}
+    for first, second in (("raft", "store"), ("store", "raft")):
+        began, done = zoned.folder / f"{first}.began", zoned.folder / f"{first}.done"
+        hold = (
+            {"copy": {"content": "", "dest": str(began)}, **here},
+            {"wait_for": {"path": str(done)}, **here},
+        )
+        with zoned.start(*drill("first", first, *hold)) as run:
+            try:
+                wait_until(lambda: began.exists() or run.poll() is not None)  # noqa: B023
+                assert began.exists(), run.stdout.read()
+                refused = zoned.run(*drill("second", second, {"debug": {"msg": "too early"}}))
+            finally:
+                done.touch()
+                run.communicate()
+        assert "another controller holds the cluster lock" in " ".join(refused.text.split())
+        assert refused.code
+    healed = zoned.run("heal", *inventories(zoned))
+    assert healed.text.splitlines() == ["store: nothing to heal", "raft: nothing to heal"]
+
+
+def test_serve_monitors_and_drills_both_clusters(zoned: Fleet) -> None:
+    drills = [{"drill": "stop-node", "every": "10s", "cluster": ["raft", "store"]}]
+    config = zoned.write("serve.yml", yaml.safe_dump({"audit_every": False, "drills": drills}))
+    with serving(zoned, "--config", config) as daemon:
+        wait_until(lambda: daemon.log().count('msg="drill ended"') >= 2)
+        steps = re.findall(r'msg="drill (begins|ended)" schedule=(\w+)', daemon.log())[:4]
+        assert [step for step, _ in steps] == ["begins", "ended"] * 2
+        assert {cluster for _, cluster in steps} == {"raft", "store"}
+        for cluster in ("raft", "store"):
+            assert daemon.value("raftfleet_drills_total", cluster=cluster, verdict="pass"), (
+                daemon.log()
+            )
+            assert daemon.value("raftfleet_cluster_steady", cluster=cluster) is not None
+        assert daemon.end() in {0, 130}
+
+
 def test_the_hosts_restore_both_clusters_if_the_controller_is_killed(zoned: Fleet) -> None:
     tasks = [
         {"raft_partition": {"node": "zone a"}},

@@ -7,6 +7,7 @@ import os
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack
 from multiprocessing import get_context
+from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -93,7 +94,9 @@ def served(bench: Bench, trio: Cluster) -> None:
         root=str(bench.state),
     )
     self_metrics = SelfMetrics(clock, dict)
-    self_metrics.watch = watch
+    self_metrics.clusters = {
+        "raft": SimpleNamespace(watch=watch, suspension=SimpleNamespace(reason=""))
+    }
     accesses = {name: watch.cluster.access(name) for name in trio.names}
     pages = Pages(
         [watch.live.metric_values, self_metrics.metric_values],

@@ -8,7 +8,7 @@ from secrets import token_hex
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
 
 from raftfleet.cluster.inspection.privileges import missing_privileges
-from raftfleet.errors import InterruptedRun, NodeError, TaskError, try_all
+from raftfleet.errors import InterruptedRun, NodeError, RaftfleetError, TaskError, try_all
 from raftfleet.journal import disagreement
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
@@ -34,6 +34,7 @@ class _Control(Protocol):
     @property
     def nodes(self) -> Sequence[Node]: ...
     def look(self) -> RaftView: ...
+    def acquire_lock(self) -> None: ...
 
 
 ControlT_co = TypeVar("ControlT_co", bound=_Control, covariant=True)
@@ -51,6 +52,7 @@ class OtherClusters(Generic[ControlT_co]):
         topology: Returns the location of all nodes in the inventory. By default there are no other
             clusters.
         connect: Returns the `Control` of another cluster, given its name.
+        dependents: The clusters whose DCS or Sentinels are under test.
         is_real: Whether the hosts can be contacted. This is false in a dry run.
     """
 
@@ -61,8 +63,10 @@ class OtherClusters(Generic[ControlT_co]):
         topology: Callable[[], Topology] | None = None,
         connect: Callable[[str], ControlT_co] | None = None,
         *,
+        dependents: Sequence[str] = (),
         is_real: bool = True,
     ) -> None:
+        self._dependents = dependents
         self.is_real = is_real
         self.name = name
         self._control = control
@@ -96,6 +100,20 @@ class OtherClusters(Generic[ControlT_co]):
         return self._connect(cluster) if self._connect and cluster != self.name else self._control
 
     # --- before a fault ------------------------------------------------------------------------
+
+    def lock_dependents(self) -> None:
+        """Lock the clusters whose leaders this one elects, so that they are not drilled meanwhile.
+
+        The lock of a dependent suffices for both orders, and leaves two dependents independent.
+        """
+        for cluster in self._dependents:
+            try:
+                self.control(cluster).acquire_lock()
+            except RaftfleetError as error:
+                error.message = (
+                    f"cannot lock {cluster}, which depends on {self.name}: {error.message}"
+                )
+                raise
 
     def prepare(self, cluster: str, nodes: Collection[str], uses: Collection[str]) -> None:
         """Query another cluster's state, and raise `TaskError` if a needed privilege is missing.

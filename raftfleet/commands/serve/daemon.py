@@ -1,6 +1,6 @@
 """The main loop of `serve`: runs scheduled drills, reloads on SIGHUP and exits on SIGTERM.
 
-Drills run one at a time on the main thread, which receives the signals. If SIGTERM arrives during a
+Drills run one at a time, also on different clusters, on the main thread that receives the signals. If SIGTERM arrives during a
 drill, the drill restarts the nodes that it stopped and ends as interrupted.
 
 A drill that comes due while another is running waits in a queue. A drill is skipped, and is not run
@@ -35,7 +35,7 @@ from raftfleet.util.record import Record
 from .timetable import Timetable
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.journal import Recorder
     from raftfleet.judge.metrics.definition import Labels
@@ -44,10 +44,9 @@ if TYPE_CHECKING:
     from .pause import PauseWatcher
     from .self_metrics import SelfMetrics
     from .serve_yml import Schedule
-    from .suspension import Suspension
-    from .watch import ClusterMonitor
+    from .suspension import Served
 
-    Reload = Callable[[], tuple[Sequence[Schedule], ClusterMonitor]]
+    Reload = Callable[[], tuple[Sequence[Schedule], Mapping[str, Served]]]
 
 __all__ = ["STOP_SIGNALS", "Daemon", "DrillResult", "Runner"]
 
@@ -107,27 +106,26 @@ class Runner(Protocol):
 class Daemon:
     """Runs scheduled drills until a signal stops it. Call `run` on the main thread.
 
-    ``watch`` monitors the cluster between drills. The function ``reload`` is called after SIGHUP,
-    and returns the new schedules and a new cluster monitor. If ``reload`` raises an exception, the
-    old configuration stays in use. The function ``refresh`` is called regularly between drills, and
-    returns the cluster monitor to use from then on.
+    ``clusters`` has the monitored clusters by name. The function ``reload`` is called after SIGHUP,
+    and returns the new schedules and clusters. If ``reload`` raises an exception, the old
+    configuration stays in use. The function ``refresh`` is called regularly between drills, and
+    returns the clusters to use from then on.
     """
 
     def __init__(
         self,
         schedules: Sequence[Schedule],
-        watch: ClusterMonitor,
+        clusters: Mapping[str, Served],
         runner: Runner,
         self_metrics: SelfMetrics,
         clock: Clock,
         *,
         reload: Reload,
-        refresh: Callable[[], ClusterMonitor],
-        suspension: Suspension,
+        refresh: Callable[[], Mapping[str, Served]],
         pauses: PauseWatcher,
     ) -> None:
         self._refresh = refresh
-        self._suspension, self._pauses = suspension, pauses
+        self._pauses = pauses
         self._runner = runner
         self._self_metrics = self_metrics
         self._clock = clock
@@ -135,19 +133,21 @@ class Daemon:
         self._reload = reload
         self._stopping = False
         self._reload_wanted = False
-        self._resume_wanted = False
+        self._damaged_since_hangup: set[str] = set()
         self._queue: deque[str] = deque()
         self._live: Live | None = None
         self._ended_drills: set[Labels] = set()
-        self._use(schedules, watch, clock.wall())
+        self._use(schedules, clusters, clock.wall())
 
-    def _use(self, schedules: Sequence[Schedule], watch: ClusterMonitor, wall: float) -> None:
-        """Replace the schedules and the cluster monitor, at startup or after a reload.
+    def _use(
+        self, schedules: Sequence[Schedule], clusters: Mapping[str, Served], wall: float
+    ) -> None:
+        """Replace the schedules and the clusters, at startup or after a reload.
 
         The next due times are computed from the Unix time ``wall``.
         """
         self._scheduled = {schedule.name: schedule for schedule in schedules}
-        self._watch = watch
+        self._clusters = clusters
         self._queue = deque(name for name in self._queue if name in self._scheduled)
         self.timetable = Timetable(
             {schedule.name: schedule.when for schedule in schedules},
@@ -158,9 +158,9 @@ class Daemon:
     # --- metrics ------------------------------------------------------------
 
     def metric_values(self) -> MetricValues:
-        """Return the current metrics of the monitored cluster, for `/metrics`.
+        """Return the current metrics of the monitored clusters, for `/metrics`.
 
-        During a drill, the values come from the drill, because it polls the nodes more often than
+        During a drill, its cluster's values come from the drill, because it polls the nodes more often than
         the background monitoring does. After a drill has ended, its `raftfleet_drill_active` gauge
         is still exported, with the value 0.
         """
@@ -169,8 +169,9 @@ class Daemon:
             metric_values.values[_ACTIVE] = dict.fromkeys(sorted(self._ended_drills), 0.0)
         live = self._live
         drill_figures = live.metric_values() if live is not None else MetricValues()
-        if _SEEN not in drill_figures.values:
-            metric_values.add(self._watch.live.metric_values())
+        for cluster in self._clusters.values():
+            if not (cluster.watch.paused.is_set() and _SEEN in drill_figures.values):
+                metric_values.add(cluster.watch.live.metric_values())
         metric_values.add(drill_figures)
         return metric_values
 
@@ -205,12 +206,13 @@ class Daemon:
         previous_handlers[signal.SIGHUP] = signal.signal(signal.SIGHUP, self._on_hangup)
         try:
             on_ready()
-            self._suspension.log()
+            for cluster in self._clusters.values():
+                cluster.suspension.log()
             while not self._stopping:
                 wall = self._clock.wall()
                 self._pauses.active()  # logs the start and the end of a pause
                 self._queue_due(wall)
-                self._watch = self._refresh()
+                self._clusters = self._refresh()
                 if self._reload_wanted:
                     self._try_reload(wall)
                 elif not self._queue:
@@ -235,7 +237,7 @@ class Daemon:
 
     def _on_hangup(self, number: int, frame: Any) -> None:
         del number, frame
-        self._reload_wanted = self._resume_wanted = True
+        self._reload_wanted, self._damaged_since_hangup = True, set()
         Background("signal").start(self._wake)
 
     def _wake(self) -> None:
@@ -246,7 +248,7 @@ class Daemon:
         """Reload the configuration files. If any is invalid, keep the current configuration."""
         self._reload_wanted = False
         try:
-            schedules, watch = self._reload()
+            schedules, clusters = self._reload()
         except Exception as error:  # noqa: BLE001 - neither a typo nor a bug may stop the daemon
             detail = (
                 str(error) if isinstance(error, RaftfleetError) else f"internal error: {error!r}"
@@ -258,9 +260,10 @@ class Daemon:
                 exc_info=not isinstance(error, RaftfleetError),
             )
             return
-        self._use(schedules, watch, wall)
-        if self._resume_wanted:
-            self._suspension.lift()
+        self._use(schedules, clusters, wall)
+        for cluster_name, cluster in clusters.items():
+            if cluster_name not in self._damaged_since_hangup:
+                cluster.suspension.lift()
         self._self_metrics.reloaded(wall)
         _log.info("reloaded", extra={"schedules": len(schedules)})
 
@@ -303,7 +306,7 @@ class Daemon:
         If the cluster is unhealthy, unreachable or in use by another run, the drills are skipped
         and None is returned.
         """
-        reason, detail = self._obstacle()
+        reason, detail = self._obstacle(self._scheduled[name].cluster)
         if reason:
             self._skip(name, reason, detail)
         if reason or self._stopping:
@@ -313,24 +316,27 @@ class Daemon:
         self._queue_due_during(name, since)
         return code
 
-    def _obstacle(self) -> tuple[str, str]:
-        """Return (reason, details) if the next drill must be skipped, otherwise ("", "")."""
-        if reason := self._suspension.reason:
+    def _obstacle(self, name: str) -> tuple[str, str]:
+        """Return (reason, details) if a drill on a cluster must be skipped, otherwise ("", "")."""
+        if (cluster := self._clusters.get(name)) is None:
+            return "unreachable", f"the nodes of {name} have not been discovered yet"
+        if reason := cluster.suspension.reason:
             return "probe", f"{reason}. Send SIGHUP to resume drills"
         if pause := self._pauses.active():
             return "paused", str(pause)
-        problem = self._watch.lasting_problem()
+        problem = cluster.watch.lasting_problem()
         if problem is not None:
             return "unsteady", problem
         try:
-            holder = self._watch.locked()
+            holder = cluster.watch.locked()
         except UnreachableError as error:
             return "unreachable", error.message
         return ("locked", f"by {holder}") if holder else ("", "")
 
     def _run(self, schedule: Schedule) -> DrillResult:
+        cluster = self._clusters[schedule.cluster]
         self._self_metrics.active = schedule.name
-        self._watch.paused.set()
+        cluster.watch.paused.set()
         began = self._clock.monotonic()
         _log.info(
             "drill begins", extra={"schedule": schedule.name, "drills": "+".join(schedule.drills)}
@@ -346,7 +352,7 @@ class Daemon:
             live, self._live = self._live, None
             if live is not None:
                 self._ended_drills |= live.metric_values().values.get(_ACTIVE, {}).keys()
-            self._watch.paused.clear()
+            cluster.watch.paused.clear()
             self._self_metrics.active = None
         self._self_metrics.ran(schedule.name, result.result)
         log = _log.info if result.code is ExitCode.PASSED else _log.warning
@@ -356,6 +362,7 @@ class Daemon:
         fields |= {"why": result.message} if result.message else {}
         log("drill ended", extra=fields)
         if result.damage:
-            self._resume_wanted = False  # a SIGHUP during the drill is no response to its damage
-            self._suspension.begin(f"{result.damage} in {result.run}")
+            # A SIGHUP during the drill is no response to its damage.
+            self._damaged_since_hangup.add(schedule.cluster)
+            cluster.suspension.begin(f"{result.damage} in {result.run}")
         return result

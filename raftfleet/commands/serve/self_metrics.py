@@ -11,13 +11,12 @@ from raftfleet.judge.metrics import MetricValues, Sample
 from .pages import PAGES
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from raftfleet.util.clock import Clock
 
     from .pause import PauseWatcher
-    from .suspension import Suspension
-    from .watch import ClusterMonitor
+    from .suspension import Served
     from .web_server import WebServer
 
 __all__ = ["SKIPS", "SelfMetrics"]
@@ -50,8 +49,9 @@ class SelfMetrics:
         self.active: str | None = None
         self.state_readable = True
         self.http: WebServer | None = None
-        self.watch: ClusterMonitor | None = None
-        self.suspension: Suspension | None = None
+        self.clusters: Mapping[str, Served] = {}
+        self.undiscovered: Mapping[str, Sequence[str]] = {}
+        """The unreachable hosts of each cluster that is not monitored, because its discovery failed."""
         self.pauses: PauseWatcher | None = None
 
     def answered(self, page: str, status: int) -> None:
@@ -81,7 +81,13 @@ class SelfMetrics:
     def metric_values(self) -> MetricValues:
         """Return the current metrics about the `serve` process, its schedules and the hosts."""
         with self._lock:
-            return MetricValues.of([*self._counted(), *self._schedules(), *self._watched()])
+            watched = (sample for it in self.clusters.values() for sample in self._watched(it))
+            missing = (
+                Sample("raftfleet_host_reachable", (name, host), 0)
+                for name, hosts in self.undiscovered.items()
+                for host in hosts
+            )
+            return MetricValues.of([*self._counted(), *self._schedules(), *watched, *missing])
 
     def _counted(self) -> Iterator[Sample]:
         yield Sample("raftfleet_serve_start_timestamp_seconds", (), self._began)
@@ -105,22 +111,18 @@ class SelfMetrics:
             for reason in SKIPS:
                 yield Sample("raftfleet_schedule_skips", (name, reason), self._skips[name, reason])
 
-    def _watched(self) -> Iterator[Sample]:
-        if self.watch is None:
-            return
-        cluster = self.watch.cluster.display_name
-        if self.suspension is not None:
-            is_suspended = bool(self.suspension.reason)
-            yield Sample("raftfleet_serve_drills_suspended", (cluster,), is_suspended)
+    def _watched(self, served: Served) -> Iterator[Sample]:
+        watch, cluster = served.watch, served.watch.cluster.display_name
+        yield Sample("raftfleet_serve_drills_suspended", (cluster,), bool(served.suspension.reason))
         if pause := self.pauses and self.pauses.active():
             yield Sample(
                 "raftfleet_serve_pause_end_timestamp_seconds", (cluster, pause.reason), pause.until
             )
-        steady = self.watch.health_problem() is None
+        steady = watch.health_problem() is None
         yield Sample("raftfleet_cluster_steady", (cluster,), steady)
-        yield Sample("raftfleet_observer_age_seconds", (cluster,), self.watch.age)
-        host_errors = dict(self.watch.host_errors)
-        for name in self.watch.names if self.watch.ready else ():
+        yield Sample("raftfleet_observer_age_seconds", (cluster,), watch.age)
+        host_errors = dict(watch.host_errors)
+        for name in watch.names if watch.ready else ():
             yield Sample("raftfleet_host_reachable", (cluster, name), name not in host_errors)
             if name in host_errors:
                 reason = host_errors[name][0]

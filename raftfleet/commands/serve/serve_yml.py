@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 from msgspec import field
+from msgspec.structs import replace
 
 from raftfleet.domain.drill_names import drill_id
 from raftfleet.errors import SourceError, nearest_hint
@@ -34,6 +35,7 @@ _KEYS = ("cluster", "poll_interval", "audit_every", "time_zone", "pause", "drill
 _DRILL_KEYS = (
     "name",
     "drill",
+    "cluster",
     "cron",
     "every",
     "time_zone",
@@ -60,7 +62,7 @@ class Schedule(Record, frozen=True):
     The drills run in order, as a single run. ``name`` is the `schedule` label in metrics.
     ``jitter`` is the maximum random delay of the start, in seconds. ``variables`` override the
     inventory's variables. ``mark`` is the entry's position in the file, for error messages.
-    ``warning`` describes a likely mistake in ``when``.
+    ``warning`` describes a likely mistake in ``when``. ``cluster`` is "" for the default cluster.
     """
 
     name: str
@@ -72,6 +74,7 @@ class Schedule(Record, frozen=True):
     mark: Mark | None = None
     zone: ZoneInfo = _UTC
     warning: str = ""
+    cluster: str = ""
 
     def overdue_at(self, last_run: float) -> float:
         """Return the time at which the run after ``last_run`` is overdue. Both are Unix times."""
@@ -95,7 +98,7 @@ class Pause(Record, frozen=True):
 class Settings(Record, frozen=True):
     """The contents of `serve.yml`.
 
-    ``poll_interval`` is the seconds between polls of a node. ``cluster`` is the name of the cluster
+    ``poll_interval`` is the seconds between polls of a node. ``cluster`` is the only cluster
     to monitor, unless `--cluster` is given. ``audit_every`` is the seconds between audits, or None
     if there are none. ``path`` is the file, or None for the defaults.
     """
@@ -121,14 +124,14 @@ def read_settings(path: Path) -> Settings:
     schedules: list[Schedule] = []
     for index, item in enumerate(drills):
         mark = drills.item_mark(index) if isinstance(drills, MarkedList) else None
-        schedule = _scheduled(item, zone, mark)
-        if any(schedule.name == other.name for other in schedules):
-            raise SourceError(
-                f"there are two schedules named `{schedule.name}`",
-                schedule.mark,
-                hint="give each schedule a unique `name:`, which is its label in metrics",
-            )
-        schedules.append(schedule)
+        for schedule in _scheduled(item, zone, mark):
+            if any(schedule.name == other.name for other in schedules):
+                raise SourceError(
+                    f"there are two schedules named `{schedule.name}`",
+                    schedule.mark,
+                    hint="give each schedule a unique `name:`, which is its label in metrics",
+                )
+            schedules.append(schedule)
     cluster = reader.given.get("cluster")
     if not isinstance(cluster, str | None):
         raise reader.wrong("cluster", "the name of a cluster")
@@ -145,7 +148,8 @@ def read_pause(path: Path) -> Pause | None:
     return _Reader(load_yaml(path) or {}, "the settings").pause()
 
 
-def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> Schedule:
+def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> list[Schedule]:
+    """Return the schedule of an entry. With `cluster:`, there is one for each of those clusters."""
     reader = _Reader(item, "a schedule", _DRILL_KEYS, mark)
     drills = reader.drills()
     zone = reader.zone(zone)
@@ -153,7 +157,7 @@ def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> Schedule:
     jitter = reader.duration("jitter", 0.0, 0.0)
     if isinstance(when, Every) and jitter >= when.seconds:
         raise reader.wrong("jitter", "less than `every:`")
-    return Schedule(
+    schedule = Schedule(
         name=reader.name(drills),
         drills=drills,
         when=when,
@@ -164,6 +168,14 @@ def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> Schedule:
         zone=zone,
         warning=reader.likely_mistake(when),
     )
+    clusters = reader.names("cluster", "a cluster") if "cluster" in reader.given else []
+    is_named = "name" in reader.given and len(clusters) == 1
+    return [
+        replace(
+            schedule, name=schedule.name if is_named else f"{name}.{schedule.name}", cluster=name
+        )
+        for name in clusters
+    ] or [schedule]
 
 
 class _Reader(SettingsReader):
@@ -173,11 +185,14 @@ class _Reader(SettingsReader):
         """Return the names of the drills to run."""
         hint = "add a key such as `drill: crash`. `raftfleet drill --list` shows the drills"
         self.need("drill", hint=hint)
-        given = self.given["drill"]
-        names = [given] if isinstance(given, str) else given
+        return tuple(map(drill_id, self.names("drill", "a drill")))
+
+    def names(self, key: str, noun: str) -> list[str]:
+        """Return the value of a key that has one name or a list of names."""
+        names = [self.given[key]] if isinstance(self.given[key], str) else self.given[key]
         if not isinstance(names, list) or not names or not all(isinstance(n, str) for n in names):
-            raise self.wrong("drill", "the name of a drill, or a list of names")
-        return tuple(drill_id(str(name)) for name in names)
+            raise self.wrong(key, f"the name of {noun}, or a list of names")
+        return [*map(str, names)]
 
     def name(self, drills: tuple[str, ...]) -> str:
         """Return the schedule's name, which defaults to the names of its drills."""

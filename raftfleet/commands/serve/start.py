@@ -3,75 +3,55 @@
 from __future__ import annotations
 
 import logging
-import signal
 import socket
 import sys
-import time
 from contextlib import ExitStack
-from dataclasses import replace
 from datetime import UTC, datetime
 from ipaddress import ip_address
 from typing import TYPE_CHECKING
 
-import msgspec
-
-from raftfleet.commands.audit import audit_clusters, read_rules
-from raftfleet.drills.declaration import Declaration
-from raftfleet.drills.preflight.disk_space import check_free_space
-from raftfleet.errors import ExitCode, RaftfleetError, SourceError, UsageError
-from raftfleet.journal import Recorder
-from raftfleet.journal.dynamic_groups import DYNAMIC
-from raftfleet.journal.events import HostLost
-from raftfleet.judge.checks import Severity
-from raftfleet.judge.history import history_path
+from raftfleet.errors import ExitCode, RaftfleetError, UsageError
 from raftfleet.judge.metrics import MetricValues
 from raftfleet.judge.metrics.compact import compacted
-from raftfleet.judge.metrics.state import MetricsState, state_path
-from raftfleet.judge.metrics.zero_counters import zeros
 from raftfleet.judge.report.page.history_page import Schedules
-from raftfleet.judge.results.exports import Exports
-from raftfleet.project.options import PROJECT
-from raftfleet.project.shipped_drills import steps_of
 from raftfleet.session import Session
-from raftfleet.session.connections import Connections
-from raftfleet.util.clock import SystemClock
+from raftfleet.util.clock import Deadline, SystemClock
 from raftfleet.util.messages import warn
 from raftfleet.util.portability import release_memory, use_one_malloc_arena
 from raftfleet.util.record import Record
+from raftfleet.util.threads import parallel_map
 
 from .address import Address, listen, require_protection
-from .auditor import Auditor
-from .daemon import STOP_SIGNALS, Daemon, DrillResult
-from .discovery_retry import FIRST_PAUSE, LONGEST_PAUSE, DiscoveryRetry
+from .cluster import ServedCluster
+from .configuration import Configuration, Undiscovered, discover, read_configuration
+from .daemon import Daemon, DrillResult
+from .discovery_retry import FIRST_PAUSE, LONGEST_PAUSE
 from .log import log_to
 from .pages import Pages
-from .past_drills import PastDrills
 from .pause import PauseWatcher
-from .probe import Targets, unconnected_transports
 from .self_metrics import SelfMetrics
-from .serve_yml import GRACE, Settings, read_settings
-from .summary import DEFAULT_FILE, describe_schedule, describe_source, unread_files
-from .suspension import Suspension, reason_to_suspend
-from .watch import KEPT, ClusterMonitor
+from .summary import DEFAULT_FILE, describe_schedule, describe_source
 from .web_config import WebConfig, read_web_config
 from .web_server import WebServer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
-    from raftfleet.project.shipped_drills import Step
-    from raftfleet.session import ExportOptions, RunOptions, RunResult
+    from raftfleet.session import RunOptions
 
     from .history_pages import ReportAccess
+    from .probe import Target
     from .serve_yml import Schedule
+    from .suspension import Served
 
 __all__ = ["ServeOptions", "check_files", "serve"]
 
 _log = logging.getLogger(__name__)
 
-_SUSPENDED = "scheduled drills are suspended after damage: repair the cluster, then send SIGHUP"
-_FINDINGS_IN_LOG = 3
+_SUSPENDED = (
+    "scheduled drills on {} are suspended after damage: repair the cluster, then send SIGHUP"
+)
 _RELEASE_EVERY = 600.0
 
 
@@ -89,18 +69,24 @@ def check_files(options: ServeOptions) -> Iterator[str]:
     """Validate the configuration for `serve --check`, and yield a summary of it line by line."""
     use_one_malloc_arena()
     address = _address(options)
-    files = _read_files(options, _read_web_config(options))
-    fleet = files.session.fleet
-    names = ", ".join(node.name for node in fleet.nodes)
-    yield f"would watch {fleet.group} ({fleet.system.name}): {names}"
+    _read_web_config(options)
+    files = read_configuration(options.run, options.config)
+    for name, cluster in files.clusters.items():
+        if isinstance(cluster, Session):
+            names = ", ".join(node.name for node in cluster.fleet.nodes)
+            yield f"would watch {cluster.fleet.group} ({cluster.fleet.system.name}): {names}"
+        elif name == files.default or files.drills[name]:
+            raise cluster.error
+        else:
+            warn(f"{name} cannot be monitored yet: {cluster.error.message}")
     yield f"would listen on {address}"
     if every := files.settings.audit_every:
-        yield f"would audit it every {every:g} s"
+        yield f"would audit {'each' if len(files.clusters) > 1 else 'it'} every {every:g} s"
     yield describe_source(files.settings)
-    now = files.session.clock.wall()
+    now = SystemClock().wall()
     for schedule in files.settings.schedules:
         yield f"schedule {schedule.name}"
-        for label, lines in describe_schedule(schedule, now).items():
+        for label, lines in _described(schedule, files, now).items():
             for number, line in enumerate(lines):
                 yield f"  {'' if number else label:<11}{line}"
     if (pause := files.settings.pause) and now < pause.until:
@@ -110,7 +96,7 @@ def check_files(options: ServeOptions) -> Iterator[str]:
 
 
 def serve(options: ServeOptions) -> ExitCode:
-    """Run `raftfleet serve`: monitor the cluster, serve HTTP and run drills until stopped.
+    """Run `raftfleet serve`: monitor the clusters, serve HTTP and run drills until stopped.
 
     The configuration is validated first.
     """
@@ -120,13 +106,14 @@ def serve(options: ServeOptions) -> ExitCode:
     log_to(sys.stderr)
     # A non-root session enters the sandbox's network namespace, so open the port before that.
     with listen(address) as listener:
-        return _Server(options, _read_files(options, web, await_hosts=True), listener).run()
+        files = read_configuration(options.run, options.config, await_hosts=True)
+        return _Server(options, files, web, listener).run()
 
 
 def _address(options: ServeOptions) -> Address:
     if options.run.limit:
         raise UsageError(
-            "`raftfleet serve` monitors the whole cluster, so --limit cannot be used with it",
+            "`raftfleet serve` monitors whole clusters, so --limit cannot be used with it",
             hint="leave out --limit. To select one of several clusters, use --cluster NAME",
         )
     return Address.of(options.listen)
@@ -136,79 +123,9 @@ def _utc(wall: float) -> str:
     return f"{datetime.fromtimestamp(wall, UTC):%Y-%m-%d %H:%M:%S} UTC"
 
 
-# --- files, read at the start and on SIGHUP ------------------------------------------------------
-
-
-class _Files(Record, frozen=True):
-    """The loaded configuration: schedules, inventory, and TLS and authentication settings."""
-
-    settings: Settings
-    session: Session
-    web: WebConfig
-    warnings: tuple[str, ...]
-
-    def drills(self) -> dict[str, list[Schedule]]:
-        """Return the schedules that run each drill, by the drill's ID."""
-        drills: dict[str, list[Schedule]] = {}
-        for schedule in self.settings.schedules:
-            for step in _steps_of(self.session, schedule):
-                for play in self.session.load(step.path).plays:
-                    if isinstance(declared := play.extensions.get("drill"), Declaration):
-                        drills.setdefault(declared.id, []).append(schedule)
-        return drills
-
-
-def _read_files(options: ServeOptions, web: WebConfig, *, await_hosts: bool = False) -> _Files:
-    """Load and validate the settings, inventory and scheduled playbooks, and discover the nodes."""
-    settings = _read_settings(options.config)
-    cluster = options.run.cluster or settings.cluster
-    session = _discover(replace(options.run, cluster=cluster, keep=False), await_hosts=await_hosts)
-    for schedule in settings.schedules:
-        _steps_of(session, schedule)
-    if settings.audit_every:
-        read_rules(session)
-    mistakes = (schedule.warning for schedule in settings.schedules if schedule.warning)
-    unread = () if options.config else unread_files(options.run.inventories)
-    return _Files(settings, session, web, (*mistakes, *unread))
-
-
-def _discover(options: RunOptions, *, await_hosts: bool = False) -> Session:
-    """Return a session whose nodes are discovered, and whose connections are closed again.
-
-    With ``await_hosts``, retry for as long as an unreachable host can be the cause of a failure.
-    """
-    pause = FIRST_PAUSE
-    while True:
-        session = Session(options)
-        try:
-            if not session.fleet.nodes:
-                raise session.fleet.no_cluster()
-        except RaftfleetError as error:
-            if not (await_hosts and (hosts := _unreached(session))):
-                raise
-            fields = {"error": str(error), "unreachable": ",".join(sorted(hosts))}
-            _log.error("discovery failed", extra={**fields, "retry_seconds": pause})
-        else:
-            return session
-        finally:
-            session.connections.close()
-        signal.signal(signal.SIGHUP, lambda *_: None)  # every attempt loads the inventory anyway
-        time.sleep(pause)
-        pause = min(2 * pause, LONGEST_PAUSE)
-
-
-def _unreached(session: Session) -> set[str]:
-    return {event.host for event in session.recorder.journal().of(HostLost)}
-
-
-def _listed_nodes(session: Session) -> list[tuple[str, dict[str, str], object, object]]:
-    """Return what identifies the nodes in the inventory, without the results of discovery."""
-    fleet = session.fleet
-    return [
-        (name, fleet.location(name), variables.get("raft_node_id"), variables.get("raft_address"))
-        for name, host in fleet.hosts.items()
-        for variables in [fleet.variables(host)]
-    ]
+def _described(schedule: Schedule, files: Configuration, wall: float) -> dict[str, list[str]]:
+    cluster = {"cluster": [schedule.cluster]} if len(files.clusters) > 1 else {}
+    return cluster | describe_schedule(schedule, wall)
 
 
 def _read_web_config(options: ServeOptions) -> WebConfig:
@@ -218,162 +135,95 @@ def _read_web_config(options: ServeOptions) -> WebConfig:
     return web
 
 
-def _read_settings(path: Path | None) -> Settings:
-    if path is not None and not path.is_file():
-        hint = f"check the path in `--config`, or omit the option to use {DEFAULT_FILE}"
-        raise UsageError(f"the settings file {path} does not exist", hint=hint)
-    if path is None and not DEFAULT_FILE.is_file():
-        return Settings()
-    return read_settings(path or DEFAULT_FILE)
+class _Retry(Record, frozen=True):
+    """The next attempt to discover a cluster that is not monitored yet."""
 
-
-def _steps_of(session: Session, schedule: Schedule) -> list[Step]:
-    """Return the playbooks of a schedule's drills, in the order in which they run.
-
-    Each playbook is loaded now, so that mistakes are found before the schedule is due. An error
-    without a file position is reported at the schedule's entry in `serve.yml`.
-    """
-    try:
-        steps = steps_of(schedule.drills, schedule.rounds, clean=False, given=schedule.variables)
-        session.check_variables(schedule.variables, [session.load(step.path) for step in steps])
-    except SourceError:
-        raise
-    except UsageError as error:
-        raise SourceError(error.message, schedule.mark, hint=error.hint) from None
-    return steps
-
-
-# --- the running server --------------------------------------------------------------------------
-
-
-def _with_defaults(exports: ExportOptions, **defaults: object) -> ExportOptions:
-    """Return export options in which ``defaults`` replace those that the user did not set."""
-    unset = {name: value for name, value in defaults.items() if getattr(exports, name) is None}
-    return msgspec.structs.replace(exports, **unset)
-
-
-class _Monitor:
-    """A cluster's background monitoring, audits and `/probe` targets, replaced on each reload."""
-
-    def __init__(self, files: _Files, options: RunOptions) -> None:
-        session, fleet = files.session, files.session.fleet
-        recorder = Recorder(None, session.clock, keep=KEPT)
-        self._connections = Connections(
-            PROJECT / "known_hosts", recorder, session.clock, options.connection
-        )
-        self.watch = ClusterMonitor(
-            fleet.group,
-            fleet.system,
-            fleet.nodes,
-            transports=unconnected_transports(session, self._connections),
-            clock=session.clock,
-            period=files.settings.poll_interval,
-            command_to_add_hosts=fleet.command_to_add_hosts,
-        )
-        self.targets = Targets(session, self.watch, self._connections)
-        self.discovery_retry = DiscoveryRetry(self.watch, _unreached(session), session.clock)
-        self._audit_every = files.settings.audit_every
-        selected = options.for_group(fleet.group)
-        exports = _with_defaults(options.exports, stale_after=(self._audit_every or 0.0) + GRACE)
-        self.auditor = Auditor(
-            lambda: audit_clusters(selected)[0],
-            Exports(exports, PROJECT).deliver_audit,
-            self.watch.is_disturbed,
-            self._audit_every or 0.0,
-            exports.stale_after,
-            lambda: self.watch.lasting_problem() is None and not self.watch.host_errors,
-        )
-        self._stack = ExitStack()
-
-    def start(self) -> None:
-        """Start monitoring the cluster."""
-        self._stack.callback(self._connections.close)
-        self._stack.enter_context(self.watch)
-        if self._audit_every:
-            self.auditor.start()
-            self._stack.callback(self.auditor.stop)
-        _log.info(
-            "watching", extra={"cluster": self.watch.group, "nodes": ",".join(self.watch.names)}
-        )
-
-    def stop(self) -> None:
-        """Stop monitoring and close the connections."""
-        self._stack.close()
+    failure: Undiscovered
+    due: Deadline
 
 
 class _Server:
-    """The running `serve` process: cluster monitoring, the drill scheduler and the HTTP server."""
+    """The running `serve` process: cluster monitoring, the drill scheduler and the HTTP server.
 
-    def __init__(self, options: ServeOptions, files: _Files, listener: socket.socket) -> None:
+    Only the main thread changes the clusters. It replaces their mapping, which other threads read.
+    """
+
+    def __init__(
+        self, options: ServeOptions, files: Configuration, web: WebConfig, listener: socket.socket
+    ) -> None:
         self._options = options
         self._files = files
         self._listener = listener
         self._clock = SystemClock()
         self._next_release = 0.0
-        self._monitor = _Monitor(files, options.run)
-        self._open_drill_metrics()
         self._self_metrics = SelfMetrics(self._clock, lambda: self._daemon.timetable.due)
-        self._self_metrics.watch = self._monitor.watch
         self._pauses = PauseWatcher(options.config or DEFAULT_FILE, self._clock.wall)
         self._self_metrics.pauses = self._pauses
-        self._self_metrics.suspension = self._suspension = Suspension(
-            PROJECT / "serve", lambda: self._monitor.watch.cluster.display_name
-        )
+        self._clusters: dict[str, ServedCluster] = {}
+        self._retries: dict[str, _Retry] = {}
+        self._use(files, self._discovered(files))
         self._daemon = Daemon(
             schedules=files.settings.schedules,
-            watch=self._monitor.watch,
+            clusters=self._clusters,
             runner=self._run_drills,
             self_metrics=self._self_metrics,
             clock=self._clock,
             reload=self._reload,
             refresh=self._refresh,
-            suspension=self._suspension,
             pauses=self._pauses,
         )
         self._pages = Pages(
             sources=(self._metric_values,),
             count_response=self._self_metrics.answered,
-            users=files.web.users,
+            users=web.users,
             report_access=options.report_access,
             schedules=self._schedules,
             clock=self._clock,
-            targets=self._monitor.targets,
-            groups=tuple(files.session.inventory.groups),
-            healthy=lambda: None if self._monitor.watch.alive else "cluster monitoring has stopped",
+            targets=self._target,
+            groups=self._inventory_groups(),
+            healthy=lambda: (
+                None
+                if all(cluster.watch.alive for cluster in self._clusters.values())
+                else "cluster monitoring has stopped"
+            ),
             ready=lambda: (
                 None
-                if self._monitor.watch.ready
+                if all(cluster.watch.ready for cluster in self._clusters.values())
                 else "not all nodes and hosts have been checked yet"
             ),
         )
-        self._http = self._self_metrics.http = WebServer(listener, self._pages, files.web.tls)
+        self._http = self._self_metrics.http = WebServer(listener, self._pages, web.tls)
 
     def run(self) -> ExitCode:
         """Serve until a signal arrives, and return the exit code."""
         host, port, *_ = self._listener.getsockname()
-        scheme = "https" if self._files.web.tls else "http"
+        scheme = "https" if self._http.tls else "http"
 
         def start() -> None:
             _log.info("listening", extra={"url": f"{scheme}://{Address(host, port)}/metrics"})
-            self._monitor.start()
+            for cluster in self._clusters.values():
+                cluster.start()
             self._log_settings()
 
         try:
             with self._http:
                 code = self._daemon.run(start)
         finally:
-            self._monitor.stop()
+            _stop(self._clusters.values())
         _log.info("ended", extra={"exit_code": int(code)})
         return code
 
     def _schedules(self) -> Schedules:
         settings, now = self._files.settings, self._clock.wall()
         pause = self._pauses.active()
-        suspension = self._suspension.reason and _SUSPENDED  # the reason can quote a log
+        # The reason of a suspension can quote a log, so the page omits it.
+        suspended = [_SUSPENDED.format(n) for n, c in self._clusters.items() if c.suspension.reason]
+        missing = [f"the discovery of {name} failed, and is repeated" for name in self._retries]
+        notices = (pause, *suspended, *missing, *self._files.warnings)
         return Schedules(
             describe_source(settings),
-            [str(notice) for notice in (pause, suspension, *self._files.warnings) if notice],
-            [(schedule.name, describe_schedule(schedule, now)) for schedule in settings.schedules],
+            [str(notice) for notice in notices if notice],
+            [(each.name, _described(each, self._files, now)) for each in settings.schedules],
         )
 
     def _log_settings(self) -> None:
@@ -381,159 +231,133 @@ class _Server:
         _log.info("settings", extra={"source": describe_source(settings)})
         for schedule in settings.schedules:
             fields = {"schedule": schedule.name, "next": _utc(schedule.when.after(now))}
-            described = describe_schedule(schedule, now).items()
+            described = _described(schedule, self._files, now).items()
             _log.info(
                 "schedule", extra=fields | {key: "; ".join(lines) for key, lines in described}
             )
         for warning in self._files.warnings:
             _log.warning("check the settings", extra={"why": warning})
 
-    def _reload(self) -> tuple[Sequence[Schedule], ClusterMonitor]:
-        """Reload the configuration files. Nothing changes unless all of them are valid."""
-        web = _read_web_config(self._options)
-        files = _read_files(self._options, web)
-        self._replace_monitor(files)
-        self._http.tls, self._pages.users = web.tls, web.users
-        self._open_drill_metrics()
-        self._log_settings()
-        return files.settings.schedules, self._monitor.watch
+    # --- the clusters --------------------------------------------------------------------------
 
-    def _replace_monitor(self, files: _Files) -> None:
-        previous, monitor = self._monitor, _Monitor(files, self._options.run)
-        with ExitStack() as on_failure:
-            on_failure.callback(monitor.stop)
-            monitor.start()
-            on_failure.pop_all()
-        self._files, self._monitor = files, monitor
-        self._self_metrics.watch, self._pages.targets = monitor.watch, monitor.targets
-        self._pages.groups = tuple(files.session.inventory.groups)
-        previous.stop()
+    def _served(self, name: str, session: Session, files: Configuration) -> ServedCluster:
+        return ServedCluster(name, session, files, lambda: self._self_metrics.active is not None)
+
+    def _discovered(self, files: Configuration) -> dict[str, ServedCluster]:
+        """Return the clusters of a configuration. One whose discovery failed stays as it was."""
+        return {
+            name: self._served(name, it, files) if isinstance(it, Session) else self._clusters[name]
+            for name, it in files.clusters.items()
+            if isinstance(it, Session) or name in self._clusters
+        }
+
+    def _use(self, files: Configuration, clusters: dict[str, ServedCluster]) -> None:
+        retries = {}
+        for name, failure in files.clusters.items():
+            if isinstance(failure, Undiscovered):
+                failure.log(name, FIRST_PAUSE)
+                retries[name] = _Retry(failure, Deadline.after(FIRST_PAUSE, self._clock))
+        self._files = files
+        self._publish(clusters, retries)
+
+    def _publish(self, clusters: dict[str, ServedCluster], retries: dict[str, _Retry]) -> None:
+        previous, self._clusters, self._retries = self._clusters, clusters, retries
+        self._self_metrics.clusters = clusters
+        self._self_metrics.undiscovered = {
+            name: it.failure.unreachable for name, it in retries.items() if name not in clusters
+        }
+        _stop(cluster for cluster in previous.values() if cluster not in clusters.values())
         self._next_release = 0.0
 
-    def _refresh(self) -> ClusterMonitor:
-        """Repeat the discovery of the nodes if that is due, and return the current monitor.
+    def _start(self, clusters: Iterable[ServedCluster]) -> None:
+        """Start all of these clusters that are not monitored yet, or none of them."""
+        with ExitStack() as on_failure:
+            for cluster in clusters:
+                if cluster not in self._clusters.values():
+                    on_failure.callback(cluster.stop)
+                    cluster.start()
+            on_failure.pop_all()
+
+    def _reload(self) -> tuple[Sequence[Schedule], Mapping[str, Served]]:
+        """Reload the configuration files. Nothing changes unless all of them are valid."""
+        web = _read_web_config(self._options)
+        files = read_configuration(self._options.run, self._options.config)
+        clusters = self._discovered(files)
+        self._start(clusters.values())
+        self._use(files, clusters)
+        self._http.tls, self._pages.users = web.tls, web.users
+        self._pages.groups = self._inventory_groups()
+        self._log_settings()
+        return files.settings.schedules, clusters
+
+    def _refresh(self) -> Mapping[str, Served]:
+        """Repeat the discovery of each cluster for which that is due, and return the clusters.
 
         This is called between drills, so it also frees the memory of earlier drills and audits.
         """
         if self._clock.monotonic() >= self._next_release:
             release_memory()
             self._next_release = self._clock.monotonic() + _RELEASE_EVERY
-        known = self._files.session
-        if known.fleet.externally_managed and self._monitor.discovery_retry.is_due():
+        for name in self._files.clusters:
             try:
-                session = _discover(known.options)
-                self._require_same_nodes(session)
-                has_changed = session.fleet.nodes != known.fleet.nodes
-                if has_changed or _unreached(known) - _unreached(session):
-                    self._replace_monitor(msgspec.structs.replace(self._files, session=session))
-                    _log.info("nodes discovered again")
+                if session := self._discovered_again(name):
+                    self._start([cluster := self._served(name, session, self._files)])
+                    retries = {other: it for other, it in self._retries.items() if other != name}
+                    self._publish(self._clusters | {name: cluster}, retries)
+                    _log.info("nodes discovered again", extra={"cluster": name})
             except RaftfleetError as error:
-                _log.error("discovery failed", extra={"error": str(error)})
+                _log.error("discovery failed", extra={"cluster": name, "error": str(error)})
             except Exception:  # noqa: BLE001 - a bug fails one attempt, not the daemon
                 _log.exception("internal error in raftfleet")
-        return self._monitor.watch
+        return self._clusters
 
-    def _require_same_nodes(self, session: Session) -> None:
-        if _listed_nodes(session) != _listed_nodes(self._files.session):
-            raise UsageError(
-                "the nodes in the inventory have changed since `raftfleet serve` loaded it",
-                hint="send SIGHUP (systemctl reload) to make it reload the inventory",
-            )
+    def _discovered_again(self, name: str) -> Session | None:
+        if (retry := self._retries.get(name)) is None:
+            return self._clusters[name].discovered_again()
+        if not retry.due.passed:
+            return None
+        pause = min(2 * retry.due.seconds, LONGEST_PAUSE)
+        self._retries[name] = _Retry(retry.failure, Deadline.after(pause, self._clock))
+        if isinstance(result := discover(retry.failure.options), Session):
+            return result
+        result.log(name, pause)
+        return None
 
-    # --- metrics -------------------------------------------------------------------------------
+    # --- pages and drills ----------------------------------------------------------------------
+
+    def _inventory_groups(self) -> tuple[str, ...]:
+        sessions = (it for it in self._files.clusters.values() if isinstance(it, Session))
+        return tuple(next(sessions).inventory.groups)
+
+    def _target(self, group: str) -> Target:
+        """Return the target of a probe, from the group's own cluster or else from the default one."""
+        clusters = self._clusters
+        own = [name for name, cluster in clusters.items() if cluster.watch.group == group]
+        name = next(name for name in (*own, self._files.default, *clusters) if name in clusters)
+        return clusters[name].targets(group)
 
     def _metric_values(self) -> MetricValues:
-        sources = (
-            self._past_drill_metrics,
-            self._daemon.metric_values,
-            self._self_metrics.metric_values,
-            self._monitor.auditor.metric_values,
+        clusters, pause_end = self._clusters.values(), self._pauses.end()
+        past_drills = [cluster.past_drill_metrics(pause_end) for cluster in clusters]
+        self._self_metrics.state_readable = all(cluster.state_readable for cluster in clusters)
+        audits = (cluster.auditor.metric_values() for cluster in clusters)
+        merged = MetricValues.merged(
+            [
+                *past_drills,
+                self._daemon.metric_values(),
+                self._self_metrics.metric_values(),
+                *audits,
+            ]
         )
-        merged = MetricValues.merged(source() for source in sources)
         return compacted(merged) if self._options.run.exports.compact_metrics else merged
-
-    def _open_drill_metrics(self) -> None:
-        """Prepare the metrics of past drills, which a file preserves across restarts of `serve`.
-
-        Each scheduled drill also gets counters with the value 0, so that `/metrics` lists it before
-        its first run.
-        """
-        cluster = self._monitor.watch.cluster
-        name, drills = cluster.display_name, self._files.drills()
-        schedules = drills if self._options.run.exports.stale_after is None else {}
-        self._past_drills = PastDrills(
-            MetricsState(state_path(PROJECT, name)),
-            history_path(),
-            {(name, drill): schedules[drill] for drill in schedules},
-            self._clock.wall(),
-            self._clock.wall,
-        )
-        groups = (*cluster.system.groups, *([DYNAMIC] if cluster.system.dynamic_groups else []))
-        self._zeros = zeros(name, groups, drills)
-
-    def _past_drill_metrics(self) -> MetricValues:
-        """Return the metrics of past drills, with zeros for scheduled drills that never ran.
-
-        If the file that stores these metrics is damaged, return no metrics instead of zeros.
-        Prometheus would read a counter that drops to 0 and later recovers as a burst of new drills.
-        """
-        try:
-            described = self._monitor.watch.recorder.cluster_state.cluster
-            metric_values = self._past_drills.metric_values(described, self._pauses.end())
-        except UsageError as error:
-            if self._self_metrics.state_readable:
-                _log.error("cannot read the metrics of past drills", extra={"error": error.message})
-            self._self_metrics.state_readable = False
-            return MetricValues()
-        self._self_metrics.state_readable = True
-        metric_values.add(self._zeros)
-        return metric_values
-
-    # --- scheduled drills ----------------------------------------------------------------------
 
     def _run_drills(self, schedule: Schedule, daemon: Daemon) -> DrillResult:
         self._next_release = 0.0
-        extra_vars = {**self._options.run.extra_vars, **schedule.variables}
-        options = replace(self._options.run, name=schedule.name, keep=True, extra_vars=extra_vars)
-        options.cluster = self._files.session.options.cluster
-        now = self._clock.wall()
-        options.exports = _with_defaults(
-            options.exports,
-            stale_after=schedule.overdue_at(now) - now,
-            report_url=self._report_url(),
-        )
-        check_free_space(options.runs)  # before a run directory is created
-        session = Session(options)
-        session.signals.handled = STOP_SIGNALS  # the daemon handles SIGHUP itself
-        with session:
-            daemon.show(session.recorder)
-            if daemon.stopping:
-                session.signals.stop.set()
-            try:
-                result = self._run_steps(session, schedule)
-            finally:
-                if session.signals.interrupted:
-                    daemon.stop()
-        directory = result.folder.name if result.folder else ""
-        if (judgement := result.judgement) is None:
-            return DrillResult(result.exit_code, directory)
-        damage = reason_to_suspend(judgement, result.journal, self._monitor.watch.lasting_problem)
-        if result.exit_code is ExitCode.PASSED:
-            return DrillResult(result.exit_code, directory, damage=damage)
-        every = [finding for drill in judgement.drills for finding in drill.findings]
-        findings = [f.message for f in sorted(every, key=lambda f: f.severity is Severity.NOTE)]
-        message = "; ".join(findings[:_FINDINGS_IN_LOG])
-        return DrillResult(result.exit_code, directory, message, damage)
-
-    def _report_url(self) -> str:
         host, port, *_ = self._listener.getsockname()
         address = Address(socket.gethostname() if ip_address(host).is_unspecified else host, port)
-        return f"{'https' if self._files.web.tls else 'http'}://{address}/runs/{{run}}"
+        report_url = f"{'https' if self._http.tls else 'http'}://{address}/runs/{{run}}"
+        return self._clusters[schedule.cluster].run_drills(schedule, daemon, report_url)
 
-    def _run_steps(self, session: Session, schedule: Schedule) -> RunResult:
-        self._require_same_nodes(session)
-        steps = [
-            replace(step, extra_vars={**step.extra_vars, **schedule.variables})
-            for step in _steps_of(session, schedule)
-        ]
-        return session.run([(step, session.load(step.path)) for step in steps])
+
+def _stop(clusters: Iterable[ServedCluster]) -> None:
+    parallel_map(ServedCluster.stop, [*clusters])

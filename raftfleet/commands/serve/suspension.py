@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 from urllib.parse import quote
 
 from msgspec.structs import replace
@@ -24,9 +24,13 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal
     from raftfleet.judge.verdict import Judgement
 
-__all__ = ["Suspension", "reason_to_suspend"]
+    from .watch import ClusterMonitor
+
+__all__ = ["Served", "Suspension", "reason_to_suspend"]
 
 _log = logging.getLogger(__name__)
+_unsaved: dict[Path, str] = {}
+"""The suspensions that could not be stored. They outlast the objects, which a discovery replaces."""
 
 
 def reason_to_suspend(
@@ -53,19 +57,18 @@ def reason_to_suspend(
     return f"{accepted}, and the cluster did not recover: {problem}" if problem else ""
 
 
+class Served(Protocol):
+    """A cluster's monitoring between drills, and the suspension of its drills."""
+
+    watch: ClusterMonitor
+    suspension: Suspension
+
+
 class Suspension:
-    """The suspension of a cluster's scheduled drills, stored in a file that survives a restart.
+    """The suspension of a cluster's scheduled drills, stored in a file that survives a restart."""
 
-    ``cluster`` returns the name of the monitored cluster, which a reload can change.
-    """
-
-    def __init__(self, directory: Path, cluster: Callable[[], str]) -> None:
-        self._directory, self._cluster = directory, cluster
-        self._unsaved = ""
-
-    @property
-    def _path(self) -> Path:
-        return self._directory / f"{quote(self._cluster(), safe='')}.suspended"
+    def __init__(self, directory: Path, cluster: str) -> None:
+        self._cluster, self._path = cluster, directory / f"{quote(cluster, safe='')}.suspended"
 
     @property
     def reason(self) -> str:
@@ -73,17 +76,17 @@ class Suspension:
         try:
             return self._path.read_text("utf-8", "replace").strip() or f"{self._path} exists"
         except (FileNotFoundError, NotADirectoryError):
-            return self._unsaved
+            return _unsaved.get(self._path, "")
         except OSError as error:
             return f"cannot read {self._path}: {error.strerror}"
 
     def begin(self, reason: str) -> None:
         """Suspend drills until `lift` is called."""
         try:
-            make_directory(self._directory)
+            make_directory(self._path.parent)
             write_file(self._path, f"{redact(reason)}\n".encode(), durable=True)
         except (OSError, RaftfleetError) as error:
-            self._unsaved = reason
+            _unsaved[self._path] = reason
             _log.error(
                 "cannot store the suspension, so a restart would resume drills",
                 extra={"error": str(error)},
@@ -94,11 +97,15 @@ class Suspension:
         """Log the suspension, if there is one."""
         if reason := self.reason:
             hint = "repair the cluster, then send SIGHUP (systemctl reload) to resume drills"
-            _log.error("scheduled drills suspended", extra={"why": reason, "hint": hint})
+            _log.error(
+                "scheduled drills suspended",
+                extra={"why": reason, "hint": hint, "cluster": self._cluster},
+            )
 
     def lift(self) -> None:
         """Allow drills again."""
-        reason, self._unsaved = self.reason, ""
+        reason = self.reason
+        _unsaved.pop(self._path, None)
         try:
             if self.reason:
                 self._path.unlink()

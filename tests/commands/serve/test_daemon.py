@@ -8,7 +8,7 @@ import threading
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -29,7 +29,6 @@ if TYPE_CHECKING:
     import io
     from collections.abc import Callable
 
-    from raftfleet.commands.serve.watch import ClusterMonitor
 
 HOUR = 3600.0
 
@@ -73,23 +72,26 @@ class Scene:
 
     def __post_init__(self) -> None:
         self.self_metrics = SelfMetrics(self.clock, lambda: self.daemon.timetable.due)
-        schedules = [Schedule(name, (name,), Every(s)) for name, s in self.every.items()]
+        schedules = [
+            Schedule(name, (name,), Every(s), cluster="raft") for name, s in self.every.items()
+        ]
+        self.watch, self.suspension = self, Suspension(Path("serve"), "eu/raft")
+        self.clusters = {"raft": self}
         self.daemon = Daemon(
-            *(schedules, cast("ClusterMonitor", self), self.run, self.self_metrics, self.clock),
+            *(schedules, self.clusters, self.run, self.self_metrics, self.clock),
             reload=self.reload,
-            refresh=lambda: cast("ClusterMonitor", self),
-            suspension=Suspension(Path("serve"), lambda: "eu/raft"),
+            refresh=lambda: self.clusters,
             pauses=PauseWatcher(Path("serve.yml"), self.clock.wall),
         )
 
-    def reload(self) -> tuple[list[Schedule], ClusterMonitor]:
+    def reload(self) -> tuple[list[Schedule], dict]:
         assert not self.paused.is_set(), "in the middle of a drill"
         self.read += 1
         if isinstance(self.files, Exception):
             raise self.files
-        return [Schedule(name, (name,), Every(s)) for name, s in self.files.items()], cast(
-            "ClusterMonitor", self
-        )
+        return [
+            Schedule(name, (name,), Every(s), cluster="raft") for name, s in self.files.items()
+        ], self.clusters
 
     def lasting_problem(self) -> str | None:
         return self.problem

@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, cast
 
 import click
@@ -20,7 +21,6 @@ from raftfleet.judge.metrics import TABLE
 from raftfleet.util.clock import FakeClock
 
 if TYPE_CHECKING:
-    from raftfleet.commands.serve.watch import ClusterMonitor
     from raftfleet.commands.serve.web_server import WebServer
 
 REPOSITORY = Path(__file__).parents[3]
@@ -82,9 +82,9 @@ class Elsewhere:
 
 def test_every_metric_of_serve_has_a_value(tmp_path: Path) -> None:
     self_metrics = SelfMetrics(FakeClock(), lambda: {"nightly": 1.0})
-    self_metrics.watch = cast("ClusterMonitor", Elsewhere())
+    suspension = Suspension(tmp_path, "raft")
+    self_metrics.clusters = {"raft": SimpleNamespace(watch=Elsewhere(), suspension=suspension)}
     self_metrics.http = cast("WebServer", Elsewhere())
-    self_metrics.suspension = Suspension(tmp_path, lambda: "raft")
     (tmp_path / "serve.yml").write_text("pause: {until: 2999-01-01, reason: freeze}")
     self_metrics.pauses = PauseWatcher(tmp_path / "serve.yml", lambda: 0.0)
     self_metrics.answered("/metrics", 200)

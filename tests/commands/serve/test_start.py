@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import signal
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
-from raftfleet.commands.serve import start
+from raftfleet.commands.serve import configuration
 from raftfleet.errors import UsageError
 from raftfleet.journal.events import HostLost
 from raftfleet.session import RunOptions, Session
@@ -29,12 +28,16 @@ def pauses_of_discovery(monkeypatch, tmp_path: Path, *, lost: bool, at_start: bo
         return session
 
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(start, "Session", session_of)
-    monkeypatch.setattr(start, "time", SimpleNamespace(sleep=pauses.append))
+    monkeypatch.setattr(configuration, "Session", session_of)
+    monkeypatch.setattr(configuration, "sleep", pauses.append)
     monkeypatch.setattr(signal, "signal", lambda *_: None)
     Path("hosts.yml").write_text(INVENTORY)
     options = RunOptions(inventories=[Path("hosts.yml")], keep=False)
-    assert start._discover(options, await_hosts=at_start).fleet.nodes
+    assert (
+        configuration.read_configuration(options, None, await_hosts=at_start)
+        .clusters["raft"]
+        .fleet.nodes
+    )
     return pauses
 
 

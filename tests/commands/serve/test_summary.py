@@ -84,7 +84,9 @@ def test_a_file_in_another_place_is_named_and_not_read(capsys, path: str) -> Non
 def test_the_log_and_the_page_show_the_schedules_and_a_later_pause(listener, lines) -> None:
     Path("config/serve.yml").write_text(NIGHTLY.replace("0 3", "* 3"))
     options = start.ServeOptions(run=RunOptions(inventories=[Path("staging/hosts.yml")]))
-    server = start._Server(options, start._read_files(options, start.WebConfig()), listener)
+    server = start._Server(
+        options, start.read_configuration(options.run, None), start.WebConfig(), listener
+    )
     server._log_settings()
     with Path("config/serve.yml").open("a") as file:
         file.write("pause: {until: 2999-01-01, reason: '<b>freeze</b>'}")

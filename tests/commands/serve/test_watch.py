@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 from concurrent.futures import ThreadPoolExecutor, wait
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, cast
 
 import pytest
@@ -97,7 +98,9 @@ def watch(
 
 def own_of(watch: ClusterMonitor) -> SelfMetrics:
     self_metrics = SelfMetrics(SystemClock(), dict)
-    self_metrics.watch = watch
+    self_metrics.clusters = {
+        "raft": SimpleNamespace(watch=watch, suspension=SimpleNamespace(reason=""))
+    }
     return self_metrics
 
 
