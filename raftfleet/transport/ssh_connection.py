@@ -22,6 +22,7 @@ from raftfleet.transport.paramiko_fixes import FixedTransport, close_channel, ke
 from raftfleet.transport.running_command import ConnectionLostError, Prohibited, Refused
 from raftfleet.transport.software import Software
 from raftfleet.util.clock import Deadline
+from raftfleet.util.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -328,8 +329,9 @@ class SshConnection:
         with contextlib.suppress(EOFError, OSError, paramiko.SSHException):
             with self.wire.limit(sent + GRACE):
                 self._transport.send_keepalive()
-            while self.wire.last_received < sent and time.monotonic() < sent + GRACE:
-                time.sleep(0.01)
+            wait_until(
+                lambda: self.wire.last_received >= sent, sent + GRACE - time.monotonic(), 0.01
+            )
         return self.wire.last_received >= sent
 
     @contextlib.contextmanager

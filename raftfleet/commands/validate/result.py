@@ -14,7 +14,7 @@ from raftfleet.domain.recommendations import distinct
 from raftfleet.errors import ExitCode, JournalError
 from raftfleet.journal import read_journal
 from raftfleet.journal.claims import Holds
-from raftfleet.journal.events import RunEnded, RunError
+from raftfleet.journal.events import RunError
 from raftfleet.journal.run_folder import REPORT
 from raftfleet.judge.analysis.measurements import longest
 from raftfleet.judge.analysis.roles import SERVING
@@ -100,8 +100,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
         )
         for f in summary.look_at
     )
-    ended = journal.of(RunEnded)
-    code = ended[-1].exit_code if ended else ExitCode.INTERRUPTED
+    code = ExitCode.INTERRUPTED if results.exit_code is None else results.exit_code
     reasons = [(p.message, p.hint) for p in problems if p.severity is not Severity.WARNING]
     errors = [(error.message, error.hint or "") for error in journal.of(RunError)]
     errors += [(attempt.error, "")] if attempt.error else []
@@ -347,11 +346,11 @@ def _acceptance_note(
 def _objective(
     name: str, limit: float, drills: Sequence[DrillResult], roles: Sequence[str]
 ) -> Objective:
-    measured: list[tuple[Bounds, str, bool]] = []
-    for drill in drills:
-        if drill.final and (bounds := getattr(drill.final, name)):
-            any_loss = name == "data_loss" and limit == 0 and drill.final.lost_writes > 0
-            measured.append((bounds, drill.drill, bounds[0] > limit or any_loss))
+    measured: list[tuple[Bounds, str, bool]] = [
+        (bounds, drill.drill, bounds[0] > limit)
+        for drill in drills
+        if (bounds := getattr(drill.final, name, None))
+    ]
     if not measured:
         return Objective(name=name, limit=limit, status="unknown")
     # A missed limit is shown with the longest time that is certain, even if another has no end.

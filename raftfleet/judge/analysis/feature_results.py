@@ -112,27 +112,15 @@ class Substitute(Record, frozen=True):
 
 
 class ClientResult(Protocol):
-    """The measurements of a client beside the direct writes. They count against the user's limits."""
+    """A client beside the direct writes. Its feature's `measurements` has its outage and its loss."""
 
     @property
     def label(self) -> str:
         """The client's name in findings and JUnit reports, such as "endpoint app"."""
 
     @property
-    def outage(self) -> Interval | None:
-        """The longest time in which the client made no progress, or None if it was not measured."""
-
-    @property
-    def counted(self) -> Interval | None:
-        """The longest outage without the time in which the drill's faults left no quorum."""
-
-    @property
     def recovered(self) -> bool | None:
         """Whether the client worked again after every fault, or None if that is unknown."""
-
-    @property
-    def total_lost(self) -> int:
-        """The number of acknowledged writes that were lost, even if the settings allow the loss."""
 
     @property
     def data_loss(self) -> Interval | None:

@@ -48,11 +48,11 @@ class RunRow(Record, frozen=True):
     verdict: str
     failover: Interval | None = None
     group: str = ""
+    exit: Interval | None = None
+    exit_node: str = ""
     simulated: bool = False
     cluster: str = ""
     validation: str = ""
-    exit: Interval | None = None
-    exit_node: str = ""
     groups: int = 0
     data_loss: DataLoss | None = None
     final_state: FinalState | None = None
@@ -125,16 +125,13 @@ def _row(folder: Path) -> RunRow:
     if not (summary["drills"] or summary.get("not_run") or "series" in summary):
         return RunRow(folder, "")
     timings = summary["timings"] if "timings" in summary else _earlier_timings(summary)
-    (failover, group), (latency, node) = (_timing(timings.get(key)) for key in ("failover", "exit"))
     return RunRow(
         folder,
         str(summary["verdict"]),
-        failover,
-        group,
+        *_timing(timings.get("failover")),
+        *_timing(timings.get("exit")),
         bool(summary.get("simulated")),
         str(summary.get("cluster", "")),
-        exit=latency,
-        exit_node=node,
         groups=len({failover["group"] for failover in summary["failovers"]}),
         data_loss=summary.get("data_loss"),
         final_state=summary.get("final_state"),

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any, cast
 from msgspec import UNSET
 
 from raftfleet.journal.claims import Holds, Violated
-from raftfleet.judge.analysis.failovers import Outcome
 from raftfleet.judge.checks.finding import Severity
 from raftfleet.judge.verdict.evidence import adds_up
 from raftfleet.judge.verdict.measure import TIMED
@@ -20,7 +19,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from raftfleet.journal.claims import Claim
-    from raftfleet.judge.analysis.failovers import Failover
     from raftfleet.judge.verdict.judgement import DrillJudgement, Judgement
     from raftfleet.judge.verdict.series import Series
 
@@ -54,7 +52,9 @@ def judgement_json(judgement: Judgement) -> json.Summary:
         final_state=(judgement.has_verdict and judgement.ending.final) or UNSET,
         drills=map(_drill, judgement.drills),
         findings=sorted(findings, key=lambda row: _WEIGHT.index(row["severity"])),
-        failovers=rows(json.Failover, lambda drill: _failovers(drill, *TIMED)),
+        failovers=rows(
+            json.Failover, lambda drill: (f for f in drill.failovers if f.outcome in TIMED)
+        ),
         outages=rows(json.Outage, lambda drill: drill.outages),
         timelines=rows(json.Timeline, lambda drill: drill.timelines),
         rejoins=rows(json.Rejoin, lambda drill: drill.rejoins),
@@ -100,12 +100,8 @@ def _total(judgement: Judgement) -> dict[str, int]:
     return total
 
 
-def _failovers(drill: DrillJudgement, *outcomes: Outcome) -> list[Failover]:
-    return [failover for failover in drill.failovers if failover.outcome in outcomes]
-
-
 def _drill(drill: DrillJudgement) -> json.Drill:
-    not_exercised = _failovers(drill, Outcome.NOT_EXERCISED, Outcome.NO_QUORUM)
+    not_exercised = drill.summary.not_replaced
     core = to_json(
         json.Drill,
         drill,

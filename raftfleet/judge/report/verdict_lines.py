@@ -389,8 +389,13 @@ def _exits(drill: DrillSummary) -> tuple[str, Verdict]:
             text += f": {worst.why}"
         if len(drill.exits) > 1:
             text = f"{len(drill.unclean)} of {len(drill.exits)} not clean: {text}"
+        took = drill.timings.get("exit")
         is_alone = [*drill.exit_latencies] == [worst.node] and worst.kind is not ExitClass.SLOW
-        text += f" (exit latency {_longest_exit(drill)})" if is_alone else _latency_by_node(drill)
+        text += (
+            f" (exit latency {precise_range(took.bounds)})"
+            if is_alone and took
+            else _latency_by_node(drill)
+        )
         return text, Verdict.FAIL if known else Verdict.INCONCLUSIVE
     killed = [exit_ for exit_ in drill.exits if exit_.kind is ExitClass.KILLED]
     clean = [exit_ for exit_ in drill.exits if exit_.kind is not ExitClass.KILLED]
@@ -415,7 +420,3 @@ def _latency_by_node(drill: DrillSummary) -> str:
     if len(parts) > _MOST_NODES:
         parts[_MOST_NODES - 1 :] = [f"{len(parts) - _MOST_NODES + 1} faster nodes"]
     return f" ({', '.join(parts)})" if parts else ""
-
-
-def _longest_exit(drill: DrillSummary) -> str:
-    return next(map(precise_range, drill.exit_latencies.values()), "")

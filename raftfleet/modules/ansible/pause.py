@@ -9,8 +9,7 @@ from raftfleet.errors import InterruptedRun, TaskError
 from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.prompt import PromptOptions, ask, has_terminal
 from raftfleet.playbook.module import Argument, Result
-from raftfleet.util.clock import Deadline
-from raftfleet.util.waiting import sleep
+from raftfleet.util.waiting import attempts
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -113,8 +112,6 @@ def pause_for(context: ModuleContext, seconds: float) -> None:
             f"a wait of {seconds:g} s exceeds the task's timeout ({context.deadline:g} s)",
             hint="give the task a longer `timeout:`",
         )
-    end = Deadline.after(seconds, context.clock)
-    while not end.passed:
+    for _ in attempts(seconds, _POLL_INTERVAL, context.clock):
         if context.stopping():
             raise InterruptedRun("interrupted while pausing")
-        sleep(min(end.left, _POLL_INTERVAL), context.clock)
