@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import PeersRead, ReadMissed
 from raftfleet.systems.protocol import AccessError
 from raftfleet.util.background import Background
@@ -43,7 +44,7 @@ class NodeListWatcher:
         self._clock = clock
         self._period = period
         self._names = {access.node.identity.id: name for name, access in accesses.items()}
-        self._pollers = Background("peer list poller", clock)
+        self._pollers = Background("peer list poller", clock, RaftfleetError)
 
     def start(self) -> None:
         """Start polling each node's list of peers in a background thread."""
@@ -52,7 +53,7 @@ class NodeListWatcher:
             self._pollers.start(self._watch, name)
 
     def stop(self) -> None:
-        """Stop polling the lists of peers."""
+        """Stop polling the lists of peers. Raise the error that ended a poller, if any."""
         self._pollers.stop(_JOIN)
 
     def _watch(self, name: str) -> None:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import threading
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import StoreRead
 from raftfleet.journal.history_events import EvictionsRead
 from raftfleet.util.background import Background
@@ -43,7 +44,8 @@ class EvictionRecorder:
 
         def repeat() -> None:
             while self._before and sampler.sleep(_PERIOD):
-                self.sample()
+                with suppress(RaftfleetError):  # a fault can make a host unreachable
+                    self.sample()
 
         with Background("eviction sampler") as sampler:
             sampler.start(repeat)
