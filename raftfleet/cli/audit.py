@@ -72,6 +72,7 @@ def command(
 
     With HOST, the clusters on those hosts are discovered as by `raftfleet init`, and no inventory is
     needed. Otherwise every cluster of the inventory is audited, or the one that --cluster selects.
+    A warning names each cluster on the inventory's hosts that the file of `init` does not list.
 
     The exit code is 3 if there is a critical finding that has not been accepted. Otherwise it is 250
     if an error in raftfleet kept a rule from being checked, 4 if a node could not be reached or
@@ -146,6 +147,7 @@ def _audits(
 ) -> tuple[list[Audit], list[str]]:
     """Return the audits, and a message for each discovered cluster that was left out."""
     from raftfleet.commands.audit import audit_again, audit_clusters
+    from raftfleet.commands.init.unlisted import warn_about_unlisted_clusters
     from raftfleet.commands.refused_drills import with_refused_drills
     from raftfleet.judge.report.audit import read_audits
 
@@ -153,7 +155,9 @@ def _audits(
     if stored:
         return [audit_again(audit, options) for audit in read_audits(stored)], []
     if not _needs_discovery(shared, hosts, options):
-        return audit_clusters(options, finish=with_refused_drills), []
+        audits = audit_clusters(options, finish=with_refused_drills)
+        warn_about_unlisted_clusters(options)
+        return audits, []
     from raftfleet.commands.init.audit import audit_hosts
 
     return audit_hosts(options, hosts, shared.connection_variables())

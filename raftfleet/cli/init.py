@@ -1,4 +1,4 @@
-"""`raftfleet init`: discovers a running cluster and writes its inventory."""
+"""`raftfleet init`: discovers the running clusters, and writes or updates the file that describes them."""
 
 from __future__ import annotations
 
@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
     from raftfleet.commands.init.attach import ClusterInitResult, EnvironmentInitResult
     from raftfleet.commands.init.cluster import FoundCluster
+    from raftfleet.commands.init.init_file import InitFile
+    from raftfleet.commands.init.update import UpdateResult
     from raftfleet.project.options import RunOptions
 
     from .options import SharedOptions
@@ -30,8 +32,8 @@ if TYPE_CHECKING:
     "-o",
     "--output",
     type=click.Path(path_type=Path, dir_okay=False, allow_dash=True),
-    help="File to create, or - for standard output. "
-    "[default: hosts.yml, or raftfleet.yml next to the inventory, or .raftfleet.yml in an inventory directory]",
+    help="File to create or update, or - for standard output. "
+    "[default: .raftfleet.yml next to the inventory, or hosts.yml if there is none]",
 )
 @click.option(
     "--member-names",
@@ -43,6 +45,11 @@ if TYPE_CHECKING:
     is_flag=True,
     help="Add the nodes on the given ssh destinations to the cluster in an existing inventory file.",
 )
+@click.option(
+    "--plan",
+    is_flag=True,
+    help="Only show how the file differs from the running clusters. The exit code is 3 if it does.",
+)
 def command(
     shared: SharedOptions,
     hosts: tuple[str, ...],
@@ -50,34 +57,36 @@ def command(
     *,
     member_names: bool,
     add: bool,
+    plan: bool,
 ) -> int:
-    """Discover the clusters that run on the given hosts, and write an inventory for drills.
+    """Discover the running clusters, and write or update the file that describes them.
 
-    HOST is an ssh destination: a name from ~/.ssh/config, an address, user@host or host:port.
+    With an inventory from -i or ansible.cfg, HOST is a host pattern (default: all). The file
+    .raftfleet.yml then records which inventory group runs which product. Hosts, addresses, logins and
+    limits are read from your inventory on every run. Ansible does not read the file.
 
-    With -i, HOST is a host pattern of that inventory (default: all). Without -i, it can be a group
-    of the inventory in ansible.cfg. Only the variables that the inventory is missing are written, to
-    a new file next to it. Later commands read that file together with the inventory, and Ansible
-    does not.
+    Without an inventory, HOST is an ssh destination: a name from ~/.ssh/config, an address,
+    user@host or host:port. The inventory hosts.yml is then written, with the login options.
 
-    The inventory is written only if it works: init logs in to every node's host, reads every node's
-    status and checks write access. Otherwise it names the cause and the variable to set.
+    Later commands find either file by themselves. If the hosts run several clusters, --cluster
+    selects one. The variables from -e are written too, except for secrets.
 
-    If the hosts run several clusters, each gets its own inventory group, and --cluster selects one.
-    The exit code is 2 if a cluster had to be left out.
+    A cluster is written only if it works: init logs in to every node's host, reads every node's
+    status and checks write access. Otherwise it names the cause and the variable to set. The exit
+    code is 2 if a cluster had to be left out. Nothing is changed on the hosts.
 
-    The login options and the variables from -e are written too, except for secrets. Nothing is
-    changed on the hosts, and no file is overwritten.
-
-    After the cluster has grown, --add inserts the new hosts into its inventory. The rest of that
-    file stays as it is.
+    Run init again after the clusters have changed. It shows the differences and updates its file.
+    The clusters' names, your comments and your variables stay.
     """
-    from raftfleet.commands.init.attach import ClusterInitResult, attach
-    from raftfleet.commands.init.command_line import meant_for_raftfleet
+    from raftfleet.commands.init.init_file import find_file
+    from raftfleet.project.inventory_extensions import has_own_inventory, with_extensions
+    from raftfleet.project.raftfleet_toml import default_inventories
 
     options = shared.for_session("init", localhost=True, keep=False, read_only=True)
     if add:
-        return _add(options, hosts, conflicts=bool(output or member_names))
+        return _add(shared, options, hosts, conflicts=bool(output or member_names or plan))
+    if not (shared.inventories or hosts) and has_own_inventory(options.ansible):
+        options.inventories = with_extensions(default_inventories(options.ansible))
     if shared.names_destinations(hosts, options):
         options.inventories = ()  # also ignore the default inventory from ansible.cfg
     elif not options.inventories:
@@ -85,91 +94,149 @@ def command(
             "no hosts were given",
             hint="name the cluster's hosts, as in `raftfleet init node1 node2 node3`, or pass -i INVENTORY",
         )
-    elif member_names:
+    file = find_file(options, output)
+    if file.is_standalone and not file.existing:
+        return _create(shared, file, hosts, member_names=member_names, plan=plan)
+    if member_names:
         raise UsageError(
             "--member-names cannot rename the hosts of an existing inventory",
-            hint="omit -i, and name the cluster's hosts instead",
+            hint="omit -i, name the cluster's hosts instead, and choose a new file with -o FILE",
         )
-    path = _unused(output or _default_output(options))
-    attached = attach(
-        options, hosts, path, shared.connection_variables(), member_names=member_names
-    )
-    secrets = [*filter(is_secret_name, meant_for_raftfleet(options.extra_vars, attached.systems))]
+    return _update(shared, file, names=hosts, plan=plan)
+
+
+def _create(
+    shared: SharedOptions, file: InitFile, hosts: Sequence[str], *, member_names: bool, plan: bool
+) -> int:
+    """Write a new standalone inventory."""
+    from raftfleet.commands.init.attach import ClusterInitResult, attach
+    from raftfleet.util.suggestions import PASSWORDS
+
+    path, login = file.path, shared.connection_variables()
+    attached = attach(file.options, hosts, path, login, member_names=member_names)
     if str(path) == "-":
         click.echo(attached.text, nl=False)
+        return _exit_code(attached.left_out, differs=False)
+    if not plan:
+        file.write(attached.text)
+    outcome = f"would write {path}" if plan else f"wrote {path}"
+    if isinstance(attached, ClusterInitResult):
+        _show(attached, outcome)
     else:
-        if attached.text:
-            _write(attached.text, path)
-        if isinstance(attached, ClusterInitResult):
-            _show(attached, path)
-            first = "drill crash"
-        else:
-            _show_environment(attached, path)
-            first = "validate"
-        if shared.private_key and "ansible_ssh_private_key_file" in attached.text:
-            click.echo(
-                f"{path} names a key file on this machine. Before you share the inventory or use it "
-                "in CI, remove `ansible_ssh_private_key_file`, which overrides --key-file"
-            )
-        _show_next_steps(attached, path, secrets, first, _options_to_repeat(shared))
-    for reason in attached.left_out:
+        _show_environment(attached, outcome)
+    if not plan:
+        for option, name in (
+            ("--user", "ansible_user"),
+            ("--key-file", "ansible_ssh_private_key_file"),
+        ):
+            if name in login and name in attached.text:
+                click.echo(
+                    f"{path} holds your own login. Before you share the inventory or use it in CI, "
+                    f"remove `{name}`, which overrides {option}"
+                )
+        first = "drill crash" if isinstance(attached, ClusterInitResult) else "validate"
+        _show_next_steps(attached, file, first, _options_to_repeat(shared, PASSWORDS))
+    return _exit_code(attached.left_out, differs=plan)
+
+
+def _update(
+    shared: SharedOptions,
+    file: InitFile,
+    *,
+    names: Sequence[str] = (),
+    added: Sequence[str] = (),
+    plan: bool = False,
+) -> int:
+    """Write or update the file for an existing inventory."""
+    from raftfleet.commands.init.survey import Request
+    from raftfleet.commands.init.update import update
+    from raftfleet.util.suggestions import CONNECTION, PASSWORDS
+
+    result = update(file, Request(names=names, added=added, login=shared.connection_variables()))
+    if str(file.path) == "-":
+        click.echo(result.text, nl=False)
+        return _exit_code(result.left_out, differs=False)
+    differs = bool(result.changes) or (file.existing or file.path) != file.path or file.is_converted
+    if differs and not plan:
+        file.write(result.text)
+    _show_update(result, file, differs=differs, plan=plan)
+    if not plan:
+        repeated = _options_to_repeat(shared, (*CONNECTION, *PASSWORDS))
+        _show_next_steps(result, file, "drill crash" if result.is_single else "validate", repeated)
+    return _exit_code(result.left_out, differs=differs and plan)
+
+
+def _exit_code(left_out: Sequence[str], *, differs: bool) -> int:
+    for reason in left_out:
         click.echo(f"error: {reason}", err=True)
-    return ExitCode.TASK_FAILED if attached.left_out else ExitCode.PASSED
+    if left_out:
+        return ExitCode.TASK_FAILED
+    return ExitCode.DRILL_FAILED if differs else ExitCode.PASSED
 
 
-def _options_to_repeat(shared: SharedOptions) -> list[str]:
-    """Return the options whose effect the inventory does not hold: files, secrets and passwords."""
+def _options_to_repeat(shared: SharedOptions, names: Sequence[str]) -> list[str]:
+    """Return the options whose effect the inventory does not hold: files, secrets and ``names``."""
     from raftfleet.util.redaction import without_secrets
-    from raftfleet.util.suggestions import PASSWORDS, given_options
+    from raftfleet.util.suggestions import given_options
 
     given = zip(shared.extra_vars, without_secrets(shared.extra_vars), strict=True)
-    unwritten = [text for text, masked in given if text.startswith("@") or masked != text]
+    unwritten = [
+        text for text, masked in given if text.startswith(("@", "ansible_")) or masked != text
+    ]
     return [
         *(word for text in unwritten for word in ("-e", text)),
-        *given_options(Caller.current().argv, PASSWORDS),
+        *given_options(Caller.current().argv, names),
     ]
 
 
-def _add(options: RunOptions, hosts: Sequence[str], *, conflicts: bool) -> int:
+def _add(
+    shared: SharedOptions, options: RunOptions, hosts: Sequence[str], *, conflicts: bool
+) -> int:
     from raftfleet.commands.init.add_hosts import add_hosts
+    from raftfleet.commands.init.init_file import find_file
+    from raftfleet.project.fleet import offline_fleet
 
     if conflicts or not (hosts and options.inventories):
         raise UsageError(
-            "--add needs an inventory and hosts, and cannot be combined with -o or --member-names",
+            "--add needs an inventory and hosts, and cannot be combined with -o, --member-names or --plan",
             hint="for example, run `raftfleet init -i hosts.yml --add node4 node5`",
         )
+    if offline_fleet(options, checked=False).listed.files:
+        return _update(shared, find_file(options, None), added=hosts)
     click.echo(add_hosts(options, hosts))
     return ExitCode.PASSED
 
 
-def _unused(path: Path) -> Path:
-    if path.exists():
-        raise UsageError(
-            f"{path} already exists and is not overwritten",
-            hint="choose another file with -o FILE, or add new hosts to it with -i FILE --add",
+def _show_update(result: UpdateResult, file: InitFile, *, differs: bool, plan: bool) -> None:
+    for running in result.clusters:
+        used_by = ", ".join(c.name for c in result.clusters if c.coordinator == running.name)
+        click.echo(f"cluster {running.name}" + f" (elects the leader of {used_by})" * bool(used_by))
+        _show_nodes(running.cluster, indent="  ")
+        is_written = bool(result.changes) and not (running.record or plan)
+        _show_endpoints(running.cluster, written=is_written, indent="  ")
+    for error in result.clusters[0].cluster.silent:
+        click.echo(f"warning: {error.message}")
+    for note in result.notes:
+        click.echo(note)
+    if result.changes and (file.existing or plan):
+        click.echo(f"differences between {file.existing or file.path} and the running clusters:")
+        for change in result.changes:
+            click.echo(f"  {escape_controls(change)}")
+    if not differs:
+        click.echo(
+            f"{file.path} is up to date" if file.existing else "your inventory is already complete"
         )
-    return path
+    elif file.is_converted:
+        click.echo(
+            f"{'would convert' if plan else 'converted'} {file.existing} to {file.path}, which takes "
+            "its hosts and logins from your inventory. Commit that change"
+        )
+    else:
+        verbs = ("would write", "would update") if plan else ("wrote", "updated")
+        click.echo(f"{verbs[bool(file.existing)]} {file.path}")
 
 
-def _write(text: str, path: Path) -> None:
-    try:
-        with path.open("x", encoding="utf-8") as file:
-            file.write(text)
-    except OSError as error:
-        raise UsageError(
-            f"cannot write {path}: {error.strerror}", hint="choose another file with -o FILE"
-        ) from error
-
-
-def _default_output(options: RunOptions) -> Path:
-    from raftfleet.project.inventory_extensions import default_extension
-
-    if not options.inventories:
-        return Path("hosts.yml")
-    return default_extension(options.inventories, options.ansible.inventories)
-
-
-def _show(attached: ClusterInitResult, path: Path) -> None:
+def _show(attached: ClusterInitResult, outcome: str) -> None:
     cluster = attached.cluster
     _show_nodes(cluster)
     if attached.store.cluster:
@@ -178,16 +245,16 @@ def _show(attached: ClusterInitResult, path: Path) -> None:
         click.echo(f"warning: {error.message}")
     if cluster.without:
         click.echo(f"no node runs on {', '.join(cluster.without)}")
-    _show_endpoints(cluster, written=bool(attached.text))
+    _show_endpoints(cluster, written=True)
     for message in attached.proxies:
         click.echo(message)
     click.echo(attached.checked)
-    click.echo(f"wrote {path}" if attached.text else "your inventory is already complete")
+    click.echo(outcome)
     if attached.store.advice:
         click.echo(attached.store.advice)
 
 
-def _show_environment(attached: EnvironmentInitResult, path: Path) -> None:
+def _show_environment(attached: EnvironmentInitResult, outcome: str) -> None:
     for entry in attached.clusters:
         used_by = ", ".join(
             other.label for other in attached.clusters if other.name in entry.used_by
@@ -200,13 +267,12 @@ def _show_environment(attached: EnvironmentInitResult, path: Path) -> None:
         click.echo(f"warning: {error.message}")
     for note in attached.notes:
         click.echo(note)
-    click.echo(f"wrote {path}")
+    click.echo(outcome)
 
 
 def _show_next_steps(
-    attached: ClusterInitResult | EnvironmentInitResult,
-    path: Path,
-    secrets: Sequence[str],
+    attached: ClusterInitResult | EnvironmentInitResult | UpdateResult,
+    file: InitFile,
     first: str,
     options: Sequence[str],
 ) -> None:
@@ -216,12 +282,14 @@ def _show_next_steps(
     raftfleet command ``first`` with `--plan` and ``options``.
     """
     from raftfleet.cluster.inspection.sudoers import sudoers_text
+    from raftfleet.commands.init.command_line import meant_for_raftfleet
     from raftfleet.util.suggestions import program, shell_words
 
-    if secrets:
+    given = meant_for_raftfleet(file.options.extra_vars, attached.systems)
+    if secrets := [*filter(is_secret_name, given)]:
         click.echo(
             f"secrets are not written: pass {', '.join(secrets)} with -e again, or set them in "
-            f"{path.parent / 'group_vars/all.yml'}"
+            f"{file.path.parent / 'group_vars/all.yml'}"
         )
     if lines := sudoers_text(attached.missing, broad=False):
         click.echo("sudo does not allow every drill yet. Add to /etc/sudoers.d/raftfleet:")

@@ -14,6 +14,7 @@ from raftfleet.inventory.printing import InventoryPrinter
 from raftfleet.project.ansible_cfg import ansible_settings
 from raftfleet.project.extra_vars import extra_variables
 from raftfleet.project.fleet import offline_fleet
+from raftfleet.project.inventory_extensions import found_inventories
 from raftfleet.project.raftfleet_toml import default_inventories
 from raftfleet.session import RunOptions
 
@@ -86,8 +87,9 @@ def command(
     if sum((listed, graph, name is not None, clusters)) != 1:
         raise UsageError("specify exactly one of --list, --graph, --clusters or --host NAME")
     ansible = ansible_settings()
-    inventories = inventories or default_inventories(ansible)
-    need_inventory(inventories)
+    if not (inventories or cluster or clusters):
+        inventories = default_inventories(ansible) or (*found_inventories(ansible),)
+    need_inventory(inventories or default_inventories(ansible) or found_inventories(ansible))
     passwords = given_passwords(ansible)
     variables = extra_variables(extra_vars, merge=ansible.merge)
     options = RunOptions(

@@ -168,12 +168,15 @@ class SharedOptions(Record, frozen=True, kw_only=True):
         """
         from raftfleet.project.ansible_cfg import ansible_settings
         from raftfleet.project.extra_vars import extra_variables
+        from raftfleet.project.inventory_extensions import found_inventories
         from raftfleet.project.raftfleet_toml import default_inventories
         from raftfleet.session import RunOptions
 
         ansible = ansible_settings()
         if not localhost:
-            need_inventory(self.inventories or default_inventories(ansible))
+            need_inventory(
+                self.inventories or default_inventories(ansible) or found_inventories(ansible)
+            )
         source = click.get_current_context().get_parameter_source("runs")
         if source is not ParameterSource.DEFAULT:
             more.setdefault("keep", True)

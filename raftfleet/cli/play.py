@@ -122,7 +122,7 @@ def command(
         exports=exports,
         limits=limits,
     )
-    _extend_inventory(options, playbooks)
+    _extend_inventory(options, shared.inventories, playbooks)
     lists = {"hosts": list_hosts, "tasks": list_tasks, "tags": list_tags}
     if any(lists.values()):
         shown = [name for name, wanted in lists.items() if wanted]
@@ -172,13 +172,15 @@ def _split(texts: tuple[str, ...]) -> list[str]:
 # --- `--list-hosts`, `--list-tasks`, `--list-tags` ---------------------------------------------
 
 
-def _extend_inventory(options: RunOptions, playbooks: Sequence[Path]) -> None:
+def _extend_inventory(
+    options: RunOptions, given: Sequence[Path], playbooks: Sequence[Path]
+) -> None:
     """Add the file of `raftfleet init`, unless the playbooks would also run under Ansible."""
-    from raftfleet.project.inventory_extensions import with_extensions
+    from raftfleet.project.inventory_extensions import found_inventories, with_extensions
     from raftfleet.session.playbooks import concern_cluster
 
-    extended = with_extensions(options.inventories)
-    if extended != options.inventories and (
+    extended = with_extensions(given or found_inventories(options.ansible))
+    if [*extended] != [*options.inventories] and (
         options.cluster or concern_cluster(playbooks, options.ansible)
     ):
         options.inventories = extended

@@ -155,6 +155,7 @@ def command(
     host and no dependency are drilled in parallel. An inconclusive drill is retried once. The
     clusters are left running.
     """
+    from raftfleet.commands.init.unlisted import warn_about_unlisted_clusters
     from raftfleet.commands.series import series_options
     from raftfleet.commands.validate.screen import ProgressDisplay
     from raftfleet.commands.validate.validator import Request, Validator
@@ -194,6 +195,7 @@ def command(
     validator = Validator(
         options, request, ProgressDisplay(terminal, output.lines, quiet=output.quiet)
     )
+    warn_about_unlisted_clusters(options)
     if plan:
         return (
             ExitCode.PASSED

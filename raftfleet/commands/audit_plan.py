@@ -67,7 +67,11 @@ def audit_plan(options: RunOptions, hosts: Sequence[str] | None, *, verbose: boo
             yield from ("", f"cluster {fleet.cluster_names[0]}: {fleet.system.name}")
             yield from _lines(_host_actions(nodes, HOST_SCRIPTS))
             yield from _product_lines(fleet, fleet.system, [*nodes.values()])
+        if searches := bool(offline_fleet(options).init_file and not options.cluster):
+            yield from ("", "every host of the inventory, to find further clusters")
+            yield from _lines(_host_actions(nodes, {"running.sh": DISCOVERY_SCRIPTS["running.sh"]}))
     else:
+        searches = True
         yield from _discovery_lines(options, hosts)
     if verbose:
         scripts = [
@@ -76,7 +80,7 @@ def audit_plan(options: RunOptions, hosts: Sequence[str] | None, *, verbose: boo
             *HOST_SCRIPTS,
             "client_sockets.py",
             *HOST_MODULES,
-            *(() if hosts is None else DISCOVERY_SCRIPTS),
+            *(DISCOVERY_SCRIPTS if searches else ()),
         ]
         yield from ("", "sources")
         yield from _lines(Action(name, "script", text=host_script(name)) for name in scripts)

@@ -39,7 +39,8 @@ class Tree(Record):
     """The groups and hosts that one or more inventory files define.
 
     ``combine`` is the function that merges variables from a later file into earlier definitions.
-    ``warnings`` holds one-line messages for the user.
+    ``warnings`` holds one-line messages for the user. ``project_files`` holds the documents of the
+    sources that are raftfleet's project files, which define no groups or hosts.
     """
 
     groups: dict[str, GroupNode] = field(default_factory=dict)
@@ -47,6 +48,7 @@ class Tree(Record):
     sources: dict[str, Path] = field(default_factory=dict)
     combine: Combine = replaced
     warnings: list[str] = field(default_factory=list)
+    project_files: dict[Path, Any] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         if not self.groups:

@@ -27,6 +27,7 @@ class Inventory:
     """A loaded Ansible inventory: its hosts and groups, in the order of the inventory files.
 
     ``groups`` starts with `all` and `ungrouped`. ``warnings`` holds one-line messages for the user.
+    ``project_files`` holds the YAML document of each project file among the sources.
 
     The other fields are functions that the loader supplies to implement this class's methods.
     ``implicit`` creates Ansible's implicit localhost. ``reload`` adds a playbook's `group_vars` and
@@ -37,6 +38,7 @@ class Inventory:
     hosts: Mapping[str, Host]
     groups: Mapping[str, Group]
     warnings: tuple[str, ...] = ()
+    project_files: Mapping[Path, Any] = field(default_factory=dict, repr=False, compare=False)
     implicit: Callable[[str], Host] = field(repr=False, compare=False, kw_only=True)
     reload: Callable[[Sequence[Path]], Inventory] = field(repr=False, compare=False, kw_only=True)
     joined: Joined = field(repr=False, compare=False, kw_only=True)

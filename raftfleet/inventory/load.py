@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
@@ -27,8 +27,10 @@ if TYPE_CHECKING:
 
     from .inventory import Inventory
 
-__all__ = ["load_inventory"]
+__all__ = ["PROJECT_FILE_KEY", "is_project_file", "load_inventory"]
 
+PROJECT_FILE_KEY: Final = "raftfleet"
+"""The top-level key that holds the format version of a project file."""
 _NOT_INVENTORIES: Final = (
     r"^\.|^(host|group)_vars$|~$|\.(pyc|pyo|swp|bak|rpm|md|txt|rst|orig|cfg|retry)$"
 )
@@ -148,8 +150,17 @@ def _add_text(tree: Tree, path: Path, text: str, start: Mark) -> None:
     suffix = path.suffix.lower()
     if suffix != ".json" and looks_like_ini(text, called_yaml=suffix in {".yml", ".yaml"}):
         add_ini(tree, text, str(path))
+    elif is_project_file(document := load_yaml(text=text, file=str(path), unique_keys=False)):
+        tree.project_files[path] = document
     else:
-        add_yaml(tree, load_yaml(text=text, file=str(path), unique_keys=False), start)
+        add_yaml(tree, document, start)
+
+
+def is_project_file(document: Any) -> bool:
+    """Return whether a YAML document is a project file. An inventory has only groups at its top level."""
+    return isinstance(document, dict) and isinstance(
+        document.get(PROJECT_FILE_KEY), int | float | str
+    )
 
 
 def _add_names(tree: Tree, names: str) -> None:

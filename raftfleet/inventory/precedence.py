@@ -29,10 +29,15 @@ from .inventory import Inventory
 from .marked import mark_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
     from pathlib import Path
 
     from .groups import Tree
+
+    GroupMerge = Callable[[Iterable[str]], Mapping[str, Any]]
+    """Returns the variables that a host inherits from `all` and from the given inventory groups."""
+    Scope = Callable[[GroupMerge, Mapping[str, Any]], dict[str, Any]]
+    """Returns all variables of a host, given a `GroupMerge` and the host's own variables."""
 
 __all__ = ["InventorySources"]
 
@@ -46,9 +51,10 @@ class InventorySources(Record, frozen=True):
     `-i` sources (in command-line order) and next to the playbook. ``project_folders`` rank between
     them, and hold those of the directory in which the command runs.
 
-    Two fields support inventories with several clusters. ``hidden`` maps a host to the groups of
+    Three fields support inventories with several clusters. ``hidden`` maps a host to the groups of
     other clusters, from which it inherits only `ansible_*` variables. ``aliases`` overrides the
     hosts of a group, so that `hosts: raft` can select the cluster chosen with `--cluster`.
+    ``scopes`` replaces Ansible's precedence for some hosts.
     """
 
     tree: Tree
@@ -58,6 +64,7 @@ class InventorySources(Record, frozen=True):
     warnings: tuple[str, ...] = ()
     hidden: Mapping[str, frozenset[str]] = {}
     aliases: Mapping[str, tuple[str, ...]] = {}
+    scopes: Mapping[str, Scope] = {}
 
     def inventory(self) -> Inventory:
         """Build the inventory, merging each host's variables by Ansible's precedence rules."""
@@ -103,6 +110,7 @@ class _Assembly:
             hosts=hosts,
             groups={name: self._group(name) for name in self._group_names()},
             warnings=self._origin.warnings,
+            project_files=self._tree.project_files,
             implicit=self._implicit,
             reload=self._origin.with_playbook_variables,
             joined=self._joined,
@@ -166,7 +174,10 @@ class _Assembly:
             login = {key: value for key, value in inherited.items() if key.startswith("ansible_")}
             inherited = login | self._inherited(tuple(g for g in groups if g not in hidden))
         own_variables = self._combine(self._tree.hosts[name], self._of_host(name))
-        variables = self._combine(inherited, own_variables)
+        if scope := self._origin.scopes.get(name):
+            variables = scope(lambda chosen: self._inherited(tuple(chosen)), own_variables)
+        else:
+            variables = self._combine(inherited, own_variables)
         return Host(name, variables, groups, own_variables, self._tree.sources.get(name))
 
     def _inherited(self, groups: tuple[str, ...]) -> dict[str, Any]:

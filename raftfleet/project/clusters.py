@@ -4,17 +4,21 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import chain, combinations
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
 from raftfleet.errors import UsageError, nearest
+from raftfleet.inventory import Host
 from raftfleet.util.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
-    from raftfleet.inventory import Host, Inventory
+    from raftfleet.inventory import Inventory
+    from raftfleet.systems import System
+
+    from .listed_clusters import ListedClusters
 
 __all__ = [
     "DEFAULT_GROUP",
@@ -57,20 +61,22 @@ class ClusterFinder:
     """Divides the hosts of an inventory into clusters, without contacting them.
 
     Args:
-        inventory: The inventory to search.
+        listed: The inventory to search, with the clusters that its project file lists.
         setting: Returns a host's variable as text with templates evaluated, or "" if it is unset.
-        has_coordinator: Returns whether an external service elects the leader of a host's product.
+        system_of: Returns the adapter of a host's product, or None if it is unknown.
     """
 
     def __init__(
         self,
-        inventory: Inventory,
+        listed: ListedClusters,
         setting: Callable[[Host, str], str],
-        has_coordinator: Callable[[Host], bool],
+        system_of: Callable[[Host], System | None],
     ) -> None:
-        self._inventory = inventory
+        self._listed = listed
+        self._inventory = inventory = listed.inventory
+        self._views: dict[str, Inventory] = {}
         self._setting = setting
-        self._has_coordinator = has_coordinator
+        self._system_of = system_of
         self._declaring = [
             name
             for name, group in inventory.groups.items()
@@ -81,10 +87,7 @@ class ClusterFinder:
     def clusters(self) -> tuple[InventoryCluster, ...]:
         """Return the inventory's clusters, in the order of their inventory groups."""
         members = self._members()
-        first = {
-            group: self.view_of(group, self._inventory).hosts[hosts[0]]
-            for group, hosts in members.items()
-        }
+        first = {group: self.view(group).hosts[hosts[0]] for group, hosts in members.items()}
         labels = {group: self._setting(first[group], "raft_cluster") for group in members}
         uses = Counter(label or group for group, label in labels.items())
         names = {
@@ -108,11 +111,38 @@ class ClusterFinder:
         A host can be listed in the inventory groups of several clusters. Ansible would merge the
         variables of all those groups, so the groups of the other clusters are left out.
         """
+        if group in self._listed.clusters:
+            return self._listed.view_of(group, inventory, self._sentinel_addresses(group))
         others = self._overlapping.get(group)
         if not others:
             return inventory
         hidden = {name for other in others for name in self._family(other)} - self._family(group)
         return inventory.without_group_variables(inventory.groups[group].hosts, hidden)
+
+    def view(self, group: str) -> Inventory:
+        """Return `view_of` for the inventory that is searched."""
+        if group not in self._views:
+            self._views[group] = self.view_of(group, self._inventory)
+        return self._views[group]
+
+    def _sentinel_addresses(self, group: str) -> Mapping[str, Any]:
+        """Return the variable that lists a cluster's Sentinels, unless each node's host has one."""
+        cluster = self._listed.clusters[group]
+        coordinator = self._listed.coordinator_of(cluster)
+        if coordinator is None or {*map(cluster.host_of, cluster.nodes)} <= {
+            *map(coordinator.host_of, coordinator.nodes)
+        }:
+            return {}
+        system = self._system_of(Host(group, {"raft_system": cluster.entry.product}))
+        if not (system and system.watchers_in):
+            return {}
+        view = self._listed.view_of(coordinator.group, self._inventory, {})
+        names = ("raft_address", "ansible_ssh_host", "ansible_host")
+        addresses = (
+            next(filter(None, (self._setting(view.hosts[node], name) for name in names)), node)
+            for node in coordinator.nodes
+        )
+        return {system.watchers_in: [*dict.fromkeys(addresses)]}
 
     def systems_in(self, group: str) -> set[str]:
         """Return the names of the products that the hosts of an inventory group run.
@@ -120,12 +150,13 @@ class ClusterFinder:
         If nodes set `raft_cluster`, the entry has the form "PRODUCT (CLUSTER)". Two clusters of one
         product then yield two entries.
         """
-        view = self.view_of(group, self._inventory)
+        view = self.view(group)
         names = set(view.groups[group].hosts)
         hosts = [view.hosts[name] for name in names]
-        if group not in self._overlapping:
-            for other in self._overlapping:
-                other_view = self.view_of(other, self._inventory)
+        separate = [*self._overlapping, *self._listed.clusters]
+        if group not in separate:
+            for other in separate:
+                other_view = self.view(other)
                 hosts += [other_view.hosts[n] for n in names & set(view.groups[other].hosts)]
         nodes = filter(_is_node, hosts)
         kinds = {tuple(self._setting(host, name) for name in _DECLARING) for host in nodes}
@@ -162,12 +193,13 @@ class ClusterFinder:
     def _members(self) -> dict[str, tuple[str, ...]]:
         """Map the inventory group of each cluster to its hosts."""
         groups, hosts = self._inventory.groups, self._inventory.hosts
-        nodes = [host for host in hosts.values() if _is_node(host)]
+        listed = {group: (*cluster.nodes,) for group, cluster in self._listed.clusters.items()}
+        nodes = [host for host in hosts.values() if _is_node(host) and not self._is_listed(host)]
         members = {name: groups[name].hosts for name in self._overlapping}
-        if DEFAULT_GROUP in groups and len(self.systems_in(DEFAULT_GROUP)) <= 1:
+        if DEFAULT_GROUP in groups.keys() - listed and len(self.systems_in(DEFAULT_GROUP)) <= 1:
             members[DEFAULT_GROUP] = groups[DEFAULT_GROUP].hosts
         for store in {_STORE, *(self._setting(host, "store_group") for host in nodes)}:
-            if store in groups and len(self.systems_in(store)) == 1:
+            if store in groups.keys() - listed and len(self.systems_in(store)) == 1:
                 members[store] = groups[store].hosts
         taken = {name for names in members.values() for name in names}
         alike: dict[tuple[str, ...], list[str]] = {}
@@ -182,8 +214,25 @@ class ClusterFinder:
                     members[_unused(label or system, {*groups, *members})] = tuple(part)
                 else:
                     members[group] = groups[group].hosts
-        order = [*groups, *members]
+        members = {
+            group: names
+            for group, names in members.items()
+            if not (listed and all(self._is_listed(self.view(group).hosts[n]) for n in names))
+        } | listed
+        order = [*(name for name in groups if name not in listed), *members]
         return {name: members[name] for name in sorted(members, key=order.index) if members[name]}
+
+    def _is_listed(self, host: Host) -> bool:
+        """Return whether the project file already describes the node that a host's variables declare."""
+        return any(
+            host.name in cluster.nodes
+            and (
+                not _is_node(host)
+                or cluster.nodes[host.name].name != host.name
+                or self._setting(host, "raft_system") == cluster.entry.product
+            )
+            for cluster in self._listed.clusters.values()
+        )
 
     def _split(self, names: Sequence[str]) -> Sequence[Sequence[str]]:
         """Divide hosts that run the same product into clusters, and return each cluster's hosts.
@@ -220,7 +269,10 @@ class ClusterFinder:
         store = self._setting(host, "store_group") or _STORE
         if store == group or store not in known:
             return None
-        return store if group == DEFAULT_GROUP or self._has_coordinator(host) else None
+        if group == DEFAULT_GROUP:
+            return store
+        system = self._system_of(host)
+        return store if system and system.choosers else None
 
 
 def _is_node(host: Host) -> bool:
@@ -245,13 +297,30 @@ def default_cluster(clusters: Sequence[InventoryCluster]) -> InventoryCluster | 
     return candidates[0] if len(candidates) == 1 else None
 
 
-def cluster_named(clusters: Sequence[InventoryCluster], name: str) -> InventoryCluster:
-    """Return the cluster with this name or inventory group. Raise `UsageError` if there is none."""
-    matching = [cluster for cluster in clusters if cluster.name == name] or [
-        cluster for cluster in clusters if cluster.group == name
-    ]
-    if matching:
-        return matching[0]
+def cluster_named(
+    clusters: Sequence[InventoryCluster], name: str, listed: ListedClusters | None = None
+) -> InventoryCluster:
+    """Return the cluster with this name, inventory group or product. Raises `UsageError`.
+
+    ``listed`` supplies the user's own inventory groups for the clusters of a project file.
+    """
+    own_groups = {g: c.own_groups for g, c in listed.clusters.items()} if listed else {}
+    coordinators = {name for cluster in clusters for name in cluster.depends_on}
+    in_group = [cluster for cluster in clusters if name in own_groups.get(cluster.group, ())]
+    of_product = [cluster for cluster in clusters if cluster.system == name]
+    for matching in (
+        [cluster for cluster in clusters if cluster.name == name],
+        [cluster for cluster in clusters if cluster.group == name],
+        [cluster for cluster in in_group if cluster.name not in coordinators] or in_group,
+        of_product,
+    ):
+        if len(matching) == 1:
+            return matching[0]
+        if matching:
+            raise UsageError(
+                f"`--cluster {name}` matches {len(matching)} clusters: {_listed(matching)}",
+                hint=several_clusters(matching).hint,
+            )
     if not clusters:
         hint = "it has no clusters. Set `raft_system` on the inventory group of the nodes"
     elif close := nearest(name, [cluster.name for cluster in clusters]):

@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from raftfleet.errors import RaftfleetError, UsageError, nearest
-from raftfleet.util.messages import warn
+from raftfleet.util.messages import warn, warn_once
 from raftfleet.util.redaction import register_secrets
 
 from .clusters import (
@@ -21,6 +21,8 @@ from .clusters import (
 from .connection_checks import check_connections
 from .host_variables import HostVariables
 from .inventory_extensions import TEMPORARY, unused_extensions
+from .listed_clusters import ListedClusters
+from .outdated_copies import check_copies, file_with_copies
 from .secret_variables import register_secret_variables, system_folders
 
 if TYPE_CHECKING:
@@ -63,9 +65,9 @@ def list_clusters(options: RunOptions) -> tuple[InventoryCluster, ...]:
     return offline_fleet(options).clusters
 
 
-def offline_fleet(options: RunOptions) -> Fleet:
+def offline_fleet(options: RunOptions, *, checked: bool = True) -> Fleet:
     """Return a `Fleet` that uses only the inventory, and discovers no settings on the hosts."""
-    return Fleet(options, lambda _fleet, variables: variables)
+    return Fleet(options, lambda _fleet, variables: variables, checked=checked)
 
 
 class Fleet:
@@ -74,32 +76,74 @@ class Fleet:
     This class does not contact hosts itself. It calls ``find_setups`` to discover the configuration
     of nodes that raftfleet did not deploy. The constructor rejects invalid connection variables of
     the cluster's hosts, and warns about those that have no effect. ``unusable`` holds the errors of
-    the other hosts, which matter only if a command uses them.
+    the other hosts, which matter only if a command uses them. Unless ``checked`` is false, it also
+    reports where the file of `raftfleet init` does not fit the inventory.
     """
 
     def __init__(
-        self, options: RunOptions, find_setups: Callable[[Fleet, Variables], Variables]
+        self,
+        options: RunOptions,
+        find_setups: Callable[[Fleet, Variables], Variables],
+        *,
+        checked: bool = True,
     ) -> None:
         self._options = options
         self._find_setups = find_setups
-        self.inventory = self._loaded = options.load_inventory()
+        self.listed = ListedClusters(options.load_inventory())
+        self.inventory = self._loaded = self.listed.inventory
         for warning in self.inventory.warnings:
             warn(warning)
         self._join_sandbox()
         self._systems: dict[str, System] = {}
         register_secret_variables(options, self.inventory)
         self.host_variables = HostVariables(options, self._loaded)
-        self._finder = ClusterFinder(self._loaded, self._setting, self._has_coordinator)
+        self._finder = ClusterFinder(self.listed, self._setting, self._system_of)
+        for group in self.listed.clusters:
+            register_secret_variables(options, self._finder.view(group))
+        if checked and not self._is_temporary:
+            self._check_project_file()
         self.inventory = self._for_selected(self._loaded)
         if self.inventory is not self._loaded:
             self.host_variables = HostVariables(options, self.inventory)
+        if checked and (path := file_with_copies(options.inventories)):
+            serves = any(self.cluster_names[0] in other.depends_on for other in self.clusters)
+            check_copies(self._loaded, self.hosts, path, is_coordinator=serves)
         self.unusable = check_connections(self.inventory, self.host_variables, options)
         if self.unusable:
             self.require_usable(self.hosts)
 
+    def _check_project_file(self) -> None:
+        """Report the entries of the project file that do not fit the inventory.
+
+        A cluster without hosts is an error, unless another cluster is selected by name.
+        """
+        listed, options = self.listed, self._options
+        if not listed.files:
+            return
+        for name, error in listed.outdated.items():
+            if options.cluster == name or not (
+                options.cluster or "raft_group" in options.extra_vars
+            ):
+                raise error
+            warn_once(f"{error.message}: {error.hint}")
+        for warning in listed.warnings:
+            warn_once(warning)
+        if self.group in listed.clusters:
+            listed.check_unambiguous(self.group)
+
+    @property
+    def _is_temporary(self) -> bool:
+        return any(path.name.startswith(TEMPORARY) for path in self._options.inventories)
+
+    @property
+    def init_file(self) -> Path | None:
+        """The file in which `raftfleet init` has added clusters to the user's inventory, if any."""
+        files = self.listed.files
+        return files[-1].path if files else file_with_copies(self._options.inventories)
+
     def read_inventory(self) -> Inventory:
         """Load the inventory from its files again, as the selected cluster's playbooks see it."""
-        return self._for_selected(self._options.load_inventory())
+        return self._for_selected(ListedClusters(self._options.load_inventory()).inventory)
 
     def _for_selected(self, inventory: Inventory) -> Inventory:
         """Adapt an inventory to the selected cluster.
@@ -119,7 +163,8 @@ class Fleet:
             aliases.add(DEFAULT_GROUP)
         if aliases:
             inventory = inventory.with_aliases(sorted(aliases), self.cluster.hosts)
-        if self._options.cluster or "raft_group" in self._options.extra_vars:
+        is_named = self._options.cluster or "raft_group" in self._options.extra_vars
+        if is_named or self.group in self.listed.clusters:
             return self._finder.view_of(self.group, inventory)
         return inventory
 
@@ -148,7 +193,7 @@ class Fleet:
         """
         name, group = self._options.cluster, self._options.extra_vars.get("raft_group")
         if name is not None:
-            cluster = cluster_named(self.clusters, name)
+            cluster = cluster_named(self.clusters, name, self.listed)
             if group and group != cluster.group:
                 raise UsageError(
                     f"`--cluster {name}` and `-e raft_group={group}` select different nodes",
@@ -158,7 +203,10 @@ class Fleet:
         if group is None:
             return default_cluster(self.clusters)
         wanted = group or DEFAULT_GROUP
-        return next((cluster for cluster in self.clusters if cluster.group == wanted), None)
+        exact = next((cluster for cluster in self.clusters if cluster.group == wanted), None)
+        if not exact and any(wanted in c.own_groups for c in self.listed.clusters.values()):
+            return cluster_named(self.clusters, wanted, self.listed)
+        return exact
 
     @property
     def group(self) -> str:
@@ -179,6 +227,7 @@ class Fleet:
             self.cluster is None
             and "raft_group" not in self._options.extra_vars
             and len(self.clusters) > 1
+            and not self.listed.clusters
             and not any(cluster.depends_on for cluster in self.clusters)
             and self._finder.systems_in("all") == {self.clusters[0].system}
             and sorted(name for cluster in self.clusters for name in cluster.hosts)
@@ -192,12 +241,19 @@ class Fleet:
 
     @property
     def command_to_add_hosts(self) -> str:
-        """The command line that adds hosts to this cluster's inventory, or "" if there is none."""
+        """The command line that adds hosts to this cluster's inventory, or "" if there is none.
+
+        It ends with `--add` if it takes the hosts, and otherwise finds them in the user's inventory.
+        """
         paths = self._options.inventories
-        is_temporary = any(path.name.startswith(TEMPORARY) for path in paths)
-        if is_temporary or not self.externally_managed:
+        if self._is_temporary or not self.externally_managed:
             return ""
         words = [word for path in paths for word in ("-i", str(path))]
+        if listed := self.listed.clusters.get(self.group):
+            follows_group = listed.entry.group in listed.own_groups
+            return "" if follows_group else shlex.join(["raftfleet", "init", *words])
+        if file_with_copies(paths):
+            return shlex.join(["raftfleet", "init", *words])
         if "raft_group" in self._options.extra_vars:
             words += ["-e", f"raft_group={self.group}"]
         elif self.cluster and len(self.clusters) > 1:
@@ -224,11 +280,19 @@ class Fleet:
 
     @property
     def cluster_names(self) -> tuple[str, ...]:
-        """The selected cluster's name, and then its inventory group unless a cluster has that name."""
+        """The selected cluster's name, and then the other names by which `--cluster` selects it."""
         if self.cluster is None:
             return (self.group,)
-        is_taken = any(cluster.name == self.group for cluster in self.clusters)
-        return (self.cluster.name,) if is_taken else (self.cluster.name, self.group)
+        names = [self.cluster.name]
+        listed = self.listed.clusters.get(self.group)
+        for name in (
+            self.group,
+            *((*sorted(listed.own_groups), listed.entry.product) if listed else ()),
+        ):
+            with suppress(UsageError):  # the name fits several clusters
+                if cluster_named(self.clusters, name, self.listed) == self.cluster:
+                    names.append(name)
+        return (*dict.fromkeys(names),)
 
     def no_cluster(self) -> UsageError:
         """Return the error to raise when a command needs a cluster and none is selected."""
@@ -282,10 +346,10 @@ class Fleet:
             else value
         )
 
-    def _has_coordinator(self, host: Host) -> bool:
+    def _system_of(self, host: Host) -> System | None:
         with suppress(RaftfleetError):  # reported when the node is used
-            return bool(self.find_system(self.host_variables.value(host, _SYSTEM)).choosers)
-        return False
+            return self.find_system(self.host_variables.value(host, _SYSTEM))
+        return None
 
     @cached_property
     def system(self) -> System:

@@ -1,39 +1,95 @@
-"""Finds the files in which `raftfleet init` has stored the additions to an existing inventory.
+"""Finds the files that `raftfleet init` has written.
 
-Ansible must not read such a file, because it can add hosts and set `ansible_become`. The file names
-the inventory that it extends, because the inventories of several environments can share a directory.
+The project file is next to the user's inventory, and hidden so that Ansible skips it. It names the
+inventory that it refers to, because the inventories of several environments can share a directory.
+Releases up to 1.5.0 wrote a second Ansible inventory instead, whose first line names the user's.
+Without an inventory, `init` writes a standalone one.
 """
 
 from __future__ import annotations
 
 import os
+import re
 import shlex
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from raftfleet.errors import UsageError
+from raftfleet.inventory.load import PROJECT_FILE_KEY, is_project_file, load_inventory
+from raftfleet.inventory.yaml_loader import load_yaml, read_text
+
+from .project_file import parse_project_file
+from .raftfleet_toml import default_inventories, project_settings
+
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
+
+    from .ansible_cfg import AnsibleSettings
 
 __all__ = [
+    "STANDALONE",
     "TEMPORARY",
     "default_extension",
-    "extends_comment",
+    "found_inventories",
+    "has_own_inventory",
+    "has_project_format",
+    "is_found_with",
+    "is_generated_inventory",
+    "is_standalone",
+    "relative_sources",
+    "source_files",
     "unused_extensions",
     "with_extensions",
 ]
 
 TEMPORARY: Final = ".raftfleet-init-"
 """The prefix of the inventories that exist only while a command runs."""
+STANDALONE: Final = Path("hosts.yml")
+"""The inventory that `raftfleet init HOST...` writes."""
 _NAME: Final = "raftfleet"
-_COMMENT: Final = "# Extends: "
+_EXTENDS: Final = re.compile(r"^# Extends: (.*\S)", re.MULTILINE)
+_GENERATED: Final = re.compile(r"^#.* discovered by raftfleet init\b", re.MULTILINE)
+_PROJECT_KEY: Final = re.compile(rf"""^\W*{PROJECT_FILE_KEY}["']? *: *["']?\d""", re.MULTILINE)
+
+
+def found_inventories(ansible: AnsibleSettings) -> Sequence[Path]:
+    """Return the sources in which a command without `-i` looks for clusters.
+
+    These are the default inventories. The standalone inventory in the current directory replaces
+    those of Ansible if they define no cluster.
+    """
+    configured = default_inventories(ansible)
+    if not is_standalone([STANDALONE]) or project_settings(Path()).inventory:
+        return configured
+    with suppress(UsageError):  # reported by the command
+        inventory = load_inventory(with_extensions(configured))
+        has_nodes = any("raft_system" in host.variables for host in inventory.hosts.values())
+        if not (has_nodes or inventory.project_files or "raft" in inventory.groups):
+            return (STANDALONE,)
+    return configured
+
+
+def has_own_inventory(ansible: AnsibleSettings) -> bool:
+    """Return whether the project configures an inventory, as opposed to Ansible's system-wide default."""
+    return any(not path.is_relative_to("/etc/ansible") for path in default_inventories(ansible))
 
 
 def with_extensions(inventories: Sequence[Path]) -> Sequence[Path]:
-    """Return the inventory sources, followed by the files that extend them."""
-    given = {path.resolve() for path in inventories}
-    found = [path for path in unused_extensions(inventories) if _extended_by(path) <= given]
-    return (*inventories, *found) if found else inventories
+    """Return the inventory sources, followed by the files that `raftfleet init` wrote for them.
+
+    A project file that is given alone is preceded by its sources.
+    """
+    paths = [*map(_renamed, inventories)]
+    if len(paths) == 1 and has_project_format(paths[0]):
+        return (*sorted(_extended_by(paths[0]) - {Path()}), *paths)
+    given = {path.resolve() for path in paths}
+    sources = {path: _extended_by(path) for path in unused_extensions(paths)}
+    found = [path for path in sources if sources[path] <= given]
+    # `-i DIRECTORY` includes the files in it, unless they are the inventories of several environments.
+    inside = [p for p in sources if all({s, s.parent} & given for s in sources[p])]
+    paths += found or (inside if len(inside) == 1 else [])
+    return inventories if paths == [*inventories] else (*paths,)
 
 
 def unused_extensions(inventories: Sequence[Path]) -> list[Path]:
@@ -48,40 +104,79 @@ def unused_extensions(inventories: Sequence[Path]) -> list[Path]:
     ]
 
 
-def default_extension(inventories: Sequence[Path], configured: Sequence[Path]) -> Path:
-    """Return the path of the file that extends these sources. ``configured`` are those of ansible.cfg.
-
-    In an inventory directory, the file is hidden, so that Ansible skips it.
-    """
-    given = {path.resolve() for path in inventories}
-    last, directory = inventories[-1], _directory(inventories[-1])
-    if last.name.removeprefix(".").startswith(_NAME) and _extended_by(last) <= given:
-        return last
-    is_hidden = directory.resolve() in {*given, *(path.resolve() for path in configured)}
-    path = directory / f"{'.' * is_hidden}{_NAME}.yml"
-    if path.exists() and Path() not in _extended_by(path):  # it belongs to another inventory
-        return path.with_stem(f"{path.stem}-{last.stem}")
-    return path
+def default_extension(inventories: Sequence[Path]) -> Path:
+    """Return the path for a new project file that refers to these sources."""
+    last = inventories[-1]
+    path = _directory(last) / f".{_NAME}.yml"
+    # An existing file belongs to another inventory in the same directory.
+    is_taken = path.exists() or Path() not in _extended_by(path.with_name(f"{_NAME}.yml"))
+    return path.with_stem(f"{path.stem}-{last.stem}") if is_taken else path
 
 
-def extends_comment(inventories: Sequence[Path], output: Path) -> str:
-    """Return the first line of the file ``output``, or "" if it will not be found by itself."""
-    is_found = output.match(f"{_NAME}*.yml") or output.match(f".{_NAME}*.yml")
+def is_found_with(inventories: Sequence[Path], output: Path) -> bool:
+    """Return whether commands will find the project file ``output`` if they are given its sources."""
+    has_name = output.match(f"{_NAME}*.yml") or output.match(f".{_NAME}*.yml")
     is_beside = output.parent.resolve() in {_directory(path).resolve() for path in inventories}
-    if not (is_found and is_beside and all(map(os.path.exists, inventories))):
-        return ""
-    names = (os.path.relpath(path.resolve(), output.parent.resolve()) for path in inventories)
-    return f"{_COMMENT}{shlex.join(names)}\n"
+    is_inside = output.parent in inventories and not output.name.startswith(".")
+    return is_inside or (has_name and is_beside and bool(relative_sources(inventories, output)))
+
+
+def source_files(inventories: Sequence[Path]) -> Iterator[Path]:
+    """Yield the sources that are files, and the YAML files in those that are directories."""
+    for source in inventories:
+        yield from sorted(source.glob("[!.]*.yml")) if source.is_dir() else [source]
+
+
+def is_standalone(inventories: Sequence[Path]) -> bool:
+    """Return whether the only source is a complete inventory that `raftfleet init` wrote."""
+    text = _text(inventories[0])[:4096] if len(inventories) == 1 else ""
+    return bool(_GENERATED.search(text)) and not _EXTENDS.search(text)
+
+
+def relative_sources(inventories: Sequence[Path], output: Path) -> list[str]:
+    """Return the paths by which the file ``output`` refers to these sources, if all are files."""
+    if not all(path.is_file() or path.is_dir() for path in inventories):
+        return []
+    return [os.path.relpath(path.resolve(), output.parent.resolve()) for path in inventories]
+
+
+def has_project_format(path: Path) -> bool:
+    """Return whether a file is meant as a project file, even if it is not valid."""
+    return _PROJECT_KEY.search(_text(path)) is not None
+
+
+def is_generated_inventory(path: Path) -> bool:
+    """Return whether a file is an Ansible inventory that `raftfleet init` wrote."""
+    text = _text(path)[:4096]
+    return bool(_GENERATED.search(text) or _EXTENDS.search(text)) and not has_project_format(path)
+
+
+def _renamed(path: Path) -> Path:
+    """Return the hidden file for `-i raftfleet.yml`, which is the name that earlier releases used."""
+    if not path.match(f"{_NAME}*.yml") or path.exists():
+        return path
+    hidden = path.with_name(f".{path.name}")
+    return hidden if hidden.exists() else path
 
 
 def _directory(source: Path) -> Path:
     return source if source.is_dir() else source.parent
 
 
+def _text(path: Path) -> str:
+    with suppress(OSError, UsageError):  # reported if the file is loaded
+        if path.is_file():  # a pipe can be read only once
+            return read_text(path, str(path))
+    return ""
+
+
 def _extended_by(path: Path) -> set[Path]:
     """Return the sources that a file extends. If it names none, the result matches no source."""
-    with suppress(OSError, ValueError), path.open(encoding="utf-8-sig") as file:
-        for line in file.read(4096).splitlines():
-            if line.startswith(_COMMENT) and (names := shlex.split(line.removeprefix(_COMMENT))):
-                return {(path.parent / name).resolve() for name in names}
-    return {Path()}
+    sources: Sequence[Path] = ()
+    if has_project_format(path):
+        if is_project_file(document := load_yaml(path)):
+            sources = parse_project_file(path, document).inventories
+    elif comment := _EXTENDS.search(_text(path)[:4096]):
+        with suppress(ValueError):
+            sources = [path.parent / name for name in shlex.split(comment[1])]
+    return {source.resolve() for source in sources} or {Path()}

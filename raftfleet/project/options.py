@@ -13,7 +13,7 @@ from raftfleet.playbook import Options
 from raftfleet.util.directories import STATE_DIRECTORY
 
 from .ansible_cfg import AnsibleSettings, ansible_settings
-from .inventory_extensions import with_extensions
+from .inventory_extensions import found_inventories, with_extensions
 from .passwords import Passwords, read_passwords
 from .raftfleet_toml import default_inventories
 
@@ -104,11 +104,12 @@ class RunOptions:
         """Fill in unset options from raftfleet.toml and ansible.cfg."""
         if isinstance(self.play, Mapping):
             self.play = Options.named(self.play)
-        self.inventories = self.inventories or default_inventories(self.ansible)
-        if self.extended:
-            self.inventories = with_extensions(self.inventories)
         self.forks = self.forks or self.ansible.forks or _FORKS
         self.passwords = self.passwords or read_passwords(self.ansible)
         self.passwords.activate()
+        if self.extended:
+            self.inventories = with_extensions(self.inventories or found_inventories(self.ansible))
+        else:
+            self.inventories = self.inventories or default_inventories(self.ansible)
         defaults = {**self.ansible.connection, **self.passwords.variables()}
         self.connection = {**defaults, **self.connection}

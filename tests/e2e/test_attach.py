@@ -154,8 +154,8 @@ def test_init_finds_the_cluster_and_changes_nothing(members: Fleet) -> None:
     needed = {"raft_system": "etcd", "raft_service": "etcd.service", "ansible_become": True}
     assert group["vars"] == needed | {"raft_cluster": "etcd", "raft_standard_client": True}
     again = members.run("init", *HOSTS, "-o", "found.yml")
-    assert again.code == 5
-    assert "found.yml already exists" in again.text
+    assert again.code == 0, again.text
+    assert "found.yml is up to date" in again.text
 
 
 def test_a_missing_member_is_named_and_added(attached: Fleet) -> None:

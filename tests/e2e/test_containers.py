@@ -200,7 +200,8 @@ def test_init_detects_the_container(containers: Fleet) -> None:
     plain = containers.write("plain.yml", re.sub(r"\n +raft_node_id: .*", "", listed))
     output = containers.run("init", "-i", plain, "-o", "-")
     assert output.code == 0, output.text
-    assert "\n        raft_system: etcd\n        raft_container: etcd\n" in output.text
+    assert "\n    product: etcd\n" in output.text
+    assert "\n      raft_container: etcd\n" in output.text
 
 
 @only_in_soak

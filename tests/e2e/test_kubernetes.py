@@ -58,8 +58,7 @@ def theirs(fleet: Fleet) -> list[str]:
 
 def test_init_finds_the_pods_and_does_not_copy_their_private_keys(planes: Fleet) -> None:
     written = (planes.inventory / ".raftfleet.yml").read_text()
-    assert f"\n        raft_static_pod: {MANIFEST}\n" in written
-    assert "# api_host_key_file: /etc/kubernetes/pki/etcd/server.key\n" in written
+    assert f"\n      raft_static_pod: {MANIFEST}\n" in written
     assert "BEGIN" not in written
 
 

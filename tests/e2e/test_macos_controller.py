@@ -57,7 +57,7 @@ def mac(deployed: Fleet) -> FromMacos:
 def test_init_and_status_find_the_cluster(mac: FromMacos) -> None:
     bare = mac.write("bare.yml", mac.inventory.read_text().replace(THREE_LINES, ""))
     mac.succeeds("init", "-i", bare, "-o", "found.yml")
-    assert "raft_system: etcd" in (mac.folder / "found.yml").read_text()
+    assert "product: etcd" in (mac.folder / "found.yml").read_text()
     assert "leader" in mac.succeeds("status", "-i", bare, "-i", "found.yml")
 
 

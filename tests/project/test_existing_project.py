@@ -11,7 +11,6 @@ from raftfleet.cli import run
 from raftfleet.errors import ExitCode, UsageError
 from raftfleet.project.extra_vars import extra_variables
 from raftfleet.project.fleet import offline_fleet
-from raftfleet.project.inventory_extensions import default_extension, extends_comment
 from raftfleet.session import RunOptions
 from raftfleet.systems import system_named
 from raftfleet.util.messages import warn_once
@@ -236,21 +235,21 @@ class TestOtherHosts:
         assert run(["play", "site.yml"]) == code
 
 
-class TestFileOfInit:
+class TestFileOfEarlierInit:
     ADDED = "raft: {vars: {raft_system: etcd, raft_service: e}, hosts: {a-etcd: {ansible_host: 127.0.0.1}}}"
 
-    def init(self, *sources: str) -> Path:
-        paths = [*map(Path, sources)]
-        output = default_extension(paths, ())
-        output.write_text(extends_comment(paths, output) + self.ADDED)
+    def init(self, source: str) -> Path:
+        is_directory = Path(source).is_dir()
+        output = Path("inventory", ".raftfleet.yml" if is_directory else "raftfleet.yml")
+        output.write_text(f"# Extends: {'.' if is_directory else 'hosts'}\n{self.ADDED}")
         return output
 
     def test_commands_read_it_with_the_inventory(self) -> None:
-        assert self.init("inventory/hosts") == Path("inventory/raftfleet.yml")
+        self.init("inventory/hosts")
         assert [*fleet().hosts] == ["a-etcd"]
 
-    def test_it_is_hidden_in_an_inventory_directory(self) -> None:
-        assert self.init("inventory") == Path("inventory/.raftfleet.yml")
+    def test_it_is_read_although_it_is_hidden_in_an_inventory_directory(self) -> None:
+        self.init("inventory")
         assert [*fleet(inventories=[Path("inventory")]).hosts] == ["a-etcd"]
 
     @pytest.mark.parametrize("source", ["inventory/hosts", "inventory"])
@@ -270,11 +269,10 @@ class TestFileOfInit:
         assert run(["play", "-i", "inventory", "--list-hosts", "site.yml"]) == 0
         assert "a-etcd" in capsys.readouterr().out
 
-    def test_another_inventory_in_the_directory_gets_its_own(self) -> None:
+    def test_another_inventory_in_the_directory_does_not_get_it(self) -> None:
         write("inventory/staging", HOSTS)
         self.init("inventory/hosts")
         assert not fleet(inventories=[Path("inventory/staging")]).hosts
-        assert self.init("inventory/staging") == Path("inventory/raftfleet-staging.yml")
 
     def test_the_error_names_a_file_that_is_not_read_by_itself(self, capsys: Capture) -> None:
         write("inventory/raftfleet.yml", self.ADDED)

@@ -110,5 +110,7 @@ def _host(address: str) -> str:
 def _advice(command: str, hosts: Sequence[str]) -> str:
     if not command:
         return "add the missing hosts to the cluster's inventory group"
+    if not command.endswith("--add"):
+        return f"add the missing hosts to your inventory, and then run `{command}`"
     destinations = " ".join(host or "HOST" for host in hosts)
     return f"update the inventory with `{command} {destinations}`"

@@ -1,11 +1,10 @@
-"""Builds the inventory for a running cluster, without changing anything on its hosts."""
+"""Builds a new standalone inventory for the clusters on some hosts, without changing anything there."""
 
 from __future__ import annotations
 
 import dataclasses
 import shlex
 from functools import partial
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
@@ -13,8 +12,7 @@ from msgspec.structs import replace
 from raftfleet.cluster import missing_privileges
 from raftfleet.cluster.selection import SELECTORS
 from raftfleet.errors import RaftfleetError, TaskError
-from raftfleet.project.clusters import DEFAULT_GROUP
-from raftfleet.project.inventory_extensions import extends_comment
+from raftfleet.project.inventory_extensions import STANDALONE
 from raftfleet.project.raftfleet_toml import default_inventories
 from raftfleet.session.connections import reusing_connections
 from raftfleet.session.session import Session
@@ -55,6 +53,7 @@ from .verify import verify
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+    from pathlib import Path
 
     from raftfleet.cluster import MissingPrivilege
     from raftfleet.project.options import RunOptions
@@ -63,9 +62,15 @@ if TYPE_CHECKING:
     from .cluster import FoundCluster
     from .environment import NamedCluster
 
-__all__ = ["ClusterInitResult", "EnvironmentInitResult", "attach"]
+__all__ = [
+    "TRY_AGAIN",
+    "ClusterInitResult",
+    "EnvironmentInitResult",
+    "attach",
+    "cluster_privileges",
+]
 
-_TRY_AGAIN: Final = (
+TRY_AGAIN: Final = (
     "No inventory was written. Set variables with `-e NAME=VALUE` or in `group_vars/all.yml`, "
     "and run `raftfleet init` again"
 )
@@ -75,7 +80,7 @@ class ClusterInitResult(Record, frozen=True):
     """The result of `raftfleet init`: the discovered cluster and the inventory generated for it.
 
     Attributes:
-        text: The YAML of the new inventory. It is empty if the existing inventory is complete.
+        text: The YAML of the new inventory.
         options: The command-line options with which later commands can use the inventory.
         missing: The privileges that drills need but the SSH user does not have.
         store: The external service that elects the leader, such as Redis Sentinel, if any.
@@ -135,7 +140,7 @@ def attach(
 ) -> ClusterInitResult | EnvironmentInitResult:
     """Discover the running clusters for `raftfleet init`, and generate the text of their inventory.
 
-    ``names`` are SSH destinations, or host patterns if the user passed `-i`. ``output`` is the path
+    ``names`` are SSH destinations. ``output`` is the path
     where the caller will save the inventory. The inventory includes the `-e` variables and the SSH
     settings from the command line (``given``). With ``member_names``, nodes are named as their
     product names them.
@@ -144,23 +149,22 @@ def attach(
     complete cluster. The inventory is tested on the clusters, and an error is also raised if no drill
     could start with it.
     """
-    typed, wanted = not options.inventories, options.cluster
-    options = dataclasses.replace(options, cluster=None)
-    options.inventories = () if typed else options.inventories  # not those of ansible.cfg
+    wanted, options = options.cluster, dataclasses.replace(options, cluster=None)
+    options.inventories = ()  # not those of ansible.cfg
     with (
         inventories_for(options, names, output) as inventories,
         Session(dataclasses.replace(options, inventories=inventories)) as session,
     ):
-        hosts, skipped = hosts_to_search(session, () if typed else names, wanted)
+        hosts, skipped = hosts_to_search(session, (), wanted)
         group = free_group(session.inventory, options)
         clusters, left_out = find_clusters(session, hosts, group, skipped=skipped)
-        if typed and clusters[0].silent:  # only an existing inventory can have unrelated hosts
+        if clusters[0].silent:
             raise unreachable(clusters[0].silent)
         is_complete = not (left_out or any(host.variables.get("raft_system") for host in hosts))
         others = [*other_databases(clusters)] if is_complete else []
         pairs = without_coordinators(clusters)
         proposed, proxies = with_endpoints(
-            hosts, [cluster for cluster, _ in pairs], keeps_hosts=not typed
+            hosts, [cluster for cluster, _ in pairs], keeps_hosts=False
         )
         pairs = [
             (with_standard_client(cluster, group), used)
@@ -185,15 +189,12 @@ def attach(
             options.extra_vars = {**options.extra_vars, "raft_cluster": wanted}
         cluster, store = _with_coordinator(session, cluster, options, given)
         warn_about_conflicts((*cluster.nodes, *(store.cluster.nodes if store.cluster else ())))
-        missing = _missing_privileges(cluster, group)
+        missing = cluster_privileges(cluster, group)
         cluster = renamed(cluster)
         if store.cluster:
             store = FoundCoordinator(renamed(store.cluster))
-    complete = not (typed or store.cluster or any(member.added for member in cluster.nodes))
-    words = _inventory_options(options, None if complete else output)
-    if not complete and group != DEFAULT_GROUP and DEFAULT_GROUP in session.inventory.groups:
-        words += f" -e raft_group={group}"
-    text = inventory_text(cluster, group, words, with_hosts=typed, store=store.cluster)
+    words = _inventory_options(options, output)
+    text = inventory_text(cluster, group, words, store=store.cluster)
     # The coordinator comes first, so that an error lists what both of them are missing.
     store_checked, store_error = "", ""
     if store.cluster:
@@ -203,17 +204,16 @@ def attach(
         except RaftfleetError as error:
             store_error = f"warning: {system.name} is left out of the inventory, so drills cannot stop it: {error}"
             store = FoundCoordinator(advice=store_error)
-            text = inventory_text(cluster, group, words, with_hosts=typed)
+            text = inventory_text(cluster, group, words)
     try:
         checked = _verify(options, text, output, group, writes=True)
     except RaftfleetError as error:
         # The status depends on the Sentinels.
         advice_on_store = store.advice if cluster.system.watchers_in else store_error
-        error.hint = "\n".join(filter(None, (error.hint, advice_on_store, _TRY_AGAIN)))
+        error.hint = "\n".join(filter(None, (error.hint, advice_on_store, TRY_AGAIN)))
         raise
     store_warnings = (f"{STORE}: {line}" for line in store_checked.splitlines()[1:])
     checked = "\n".join([checked, *store_warnings, *others])
-    text = "" if complete else extends_comment(options.inventories, output) + text
     return ClusterInitResult(
         cluster, text, words, missing, store, checked, (*left_out,), (*proxies,)
     )
@@ -224,11 +224,11 @@ def _with_coordinator(
 ) -> tuple[FoundCluster, FoundCoordinator]:
     """Discover the coordinator of a single cluster, and add the command line's settings to both.
 
-    Both are named after the product, unless the user has an inventory or has chosen a name.
+    Both are named after the product, unless the user has chosen a name.
     """
     store, name = find_coordinator(session, cluster), cluster.system.name
     configured = {*options.extra_vars, *cluster.nodes[0].host.variables}
-    is_unnamed = not options.inventories and "raft_cluster" not in configured
+    is_unnamed = "raft_cluster" not in configured
     if is_unnamed:
         cluster = with_added(cluster, raft_cluster=name)
     cluster = with_sentinel_variables(cluster, store.cluster)
@@ -252,8 +252,8 @@ def _attach_environment(
 
     Each cluster is tested first, and is left out if a drill could not start on it.
     """
-    words, typed = _inventory_options(options, output), not options.inventories
-    text = environment_text(clusters, words, with_hosts=typed)
+    words = _inventory_options(options, output)
+    text = environment_text(clusters, words)
     notes, errors = [], {}
     for entry in clusters:
         try:
@@ -270,16 +270,16 @@ def _attach_environment(
     left_out = [*undiscovered]
     left_out += [f"{name} is left out of the inventory: {error}" for name, error in errors.items()]
     if not usable:
-        raise TaskError("\n".join([*left_out, *advice]), hint=_TRY_AGAIN)
-    missing = [p for entry in usable for p in _missing_privileges(entry.cluster, entry.name)]
-    text = extends_comment(options.inventories, output)
-    text += environment_text(usable, words, with_hosts=typed)
+        raise TaskError("\n".join([*left_out, *advice]), hint=TRY_AGAIN)
+    missing = [p for entry in usable for p in cluster_privileges(entry.cluster, entry.name)]
+    text = environment_text(usable, words)
     return EnvironmentInitResult(
         (*usable,), text, words, (*missing,), (*notes, *advice), (*left_out,)
     )
 
 
-def _missing_privileges(cluster: FoundCluster, group: str) -> tuple[MissingPrivilege, ...]:
+def cluster_privileges(cluster: FoundCluster, group: str) -> tuple[MissingPrivilege, ...]:
+    """Return the privileges that drills need on a cluster's hosts, but the SSH user does not have."""
     by_node = parallel_map(
         lambda member: missing_privileges(cluster.system, group, member.node, member.transport),
         cluster.nodes,
@@ -290,15 +290,13 @@ def _missing_privileges(cluster: FoundCluster, group: str) -> tuple[MissingPrivi
 def _verify(options: RunOptions, text: str, output: Path, group: str, *, writes: bool) -> str:
     """Test one inventory group of the generated inventory ``text`` on its hosts."""
     with temporary_inventory(text, ".yml", output) as path:
-        with_file = dataclasses.replace(options, inventories=[*options.inventories, path])
+        with_file = dataclasses.replace(options, inventories=[path])
         return verify(with_file.for_group(group), writes=writes)
 
 
-def _inventory_options(options: RunOptions, output: Path | None) -> str:
-    """Return the `-i` options that later commands need for the existing inventories and the new file."""
-    paths = list(options.inventories)
-    if output and not extends_comment(paths, output) and output.parent not in paths:
-        paths.append(Path("FILE") if str(output) == "-" else output)
-    if paths == [*default_inventories(options.ansible)]:
+def _inventory_options(options: RunOptions, output: Path) -> str:
+    """Return the `-i` option for the new file, or "" if later commands find it by themselves."""
+    configured = default_inventories(options.ansible)
+    if [output] == [*(configured or [STANDALONE])]:
         return ""
-    return shlex.join(word for path in paths for word in ("-i", str(path)))
+    return shlex.join(["-i", "FILE" if str(output) == "-" else str(output)])

@@ -2,29 +2,20 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.commands.audit import audit_clusters, for_audit
 from raftfleet.commands.refused_drills import with_refused_drills
-from raftfleet.errors import TaskError, UnreachableError
-from raftfleet.session.session import Session
+from raftfleet.errors import TaskError, UnreachableError, UsageError
+from raftfleet.project.inventory_extensions import STANDALONE, default_extension
 from raftfleet.util.messages import warn
 
-from .cluster import check_one_cluster, find_clusters
-from .command_line import (
-    free_group,
-    hosts_to_search,
-    inventories_for,
-    select_clusters,
-    temporary_inventory,
-    with_login,
-)
-from .conflicts import warn_about_conflicts
-from .environment import name_clusters, without_coordinators
-from .inventory_file import environment_text
-from .proxies.search import with_endpoints
+from .cluster import check_one_cluster
+from .command_line import temporary_inventory
+from .init_file import InitFile, find_file, new_project_file
+from .survey import Request, survey
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -46,36 +37,32 @@ def audit_hosts(
     SSH settings of the command line. Unlike `init`, this accepts a cluster that is degraded or
     permits no writes. Returns the audits, and a message for each cluster that was left out.
     """
-    typed, wanted = not options.inventories, options.cluster
-    # The temporary inventories are next to the user's, so that the same `group_vars` apply.
-    last = Path() if typed else options.inventories[-1]
-    beside = (last if last.is_dir() else last.parent) / "hosts.yml"
-    options = replace(for_audit(options), cluster=None)
-    options.inventories = () if typed else options.inventories  # not those of ansible.cfg
-    with (
-        inventories_for(options, names, beside) as inventories,
-        Session(replace(options, inventories=inventories)) as session,
-    ):
-        hosts, skipped = hosts_to_search(session, () if typed else names, wanted)
-        group = free_group(session.inventory, options)
-        clusters, left_out = find_clusters(session, hosts, group, skipped=skipped, partial=True)
-        pairs = without_coordinators(clusters)
-        proxied, _ = with_endpoints(hosts, [cluster for cluster, _ in pairs], keeps_hosts=not typed)
-        pairs = [(cluster, used) for cluster, (_, used) in zip(proxied, pairs, strict=True)]
-        named, advice = name_clusters(session, pairs)
-        named = [
-            with_login(e, options, given, session)
-            for e in select_clusters(named, wanted, session.inventory.groups)
-        ]
-    warn_about_conflicts(member for entry in named for member in entry.cluster.nodes)
+    file = _file_for(options)
+    found = survey(file, Request(names=names, login=given, for_audit=True))
+    clusters = [running.cluster for running in found.clusters]
     for error in clusters[0].unrelated:
         if all(error in cluster.unrelated for cluster in clusters):
             warn(error.message)
-    missing = {entry.label: tuple(_not_found(entry.cluster)) for entry in named}
-    text = environment_text(named, "", with_hosts=typed)
-    with temporary_inventory(text, ".yml", beside) as path:
-        options.inventories = [*options.inventories, path]
-        return audit_clusters(options, missing, finish=with_refused_drills), [*left_out, *advice]
+    missing = {running.name: tuple(_not_found(running.cluster)) for running in found.clusters}
+    # The temporary file is next to the user's inventory, so that the same `group_vars` apply.
+    with temporary_inventory(found.updated()[0], ".yml", file.path) as path:
+        options = replace(file.with_sources(path), cluster=None)
+        audits = audit_clusters(options, missing, finish=with_refused_drills)
+    return audits, [*found.left_out, *found.advice]
+
+
+def _file_for(options: RunOptions) -> InitFile:
+    """Return the file that `init` would update. The audit uses its content, and does not save it."""
+    sources, options = options.inventories, replace(for_audit(options), extended=False)
+    options.inventories = sources  # without any, not those of ansible.cfg
+    if not sources:
+        return InitFile(
+            path=STANDALONE, text="all:\n  children:\n", options=options, is_standalone=True
+        )
+    with suppress(UsageError):  # a file that cannot be updated is used like any other inventory
+        if not (file := find_file(options, None)).is_standalone:
+            return file
+    return new_project_file(options, default_extension(sources))
 
 
 def _not_found(cluster: FoundCluster) -> Iterator[str]:

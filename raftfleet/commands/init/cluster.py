@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from raftfleet.cluster import access_to, is_externally_managed
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
+from raftfleet.project.host_variables import OVERRIDE
 from raftfleet.systems.protocol import AccessError
 from raftfleet.util.record import Record
 
@@ -20,7 +21,7 @@ from .search import in_parallel, search, unreachable
 from .split import join_split_clusters, read_seeds
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from raftfleet.cluster import RunningNode
     from raftfleet.cluster.api.connections import NodeAccess
@@ -29,8 +30,11 @@ if TYPE_CHECKING:
     from raftfleet.systems import System
     from raftfleet.transport import Transport
 
-    from .found import FoundNode
+    from .found import FoundNode, StoredVariables
     from .search import Search
+
+    Stored = Callable[[Host, str, RunningNode, int], Iterable[StoredVariables | None]]
+    """Returns the variables to try for a host, a product, a process and the number of such processes."""
 
 __all__ = ["FoundCluster", "check_one_cluster", "find_cluster", "find_clusters"]
 
@@ -95,6 +99,8 @@ def find_clusters(
     *,
     skipped: Mapping[str, UnreachableError] | None = None,
     partial: bool = False,
+    stored: Stored | None = None,
+    ignored: Callable[[Host, str], bool] = lambda _host, _product: False,
 ) -> tuple[list[FoundCluster], list[str]]:
     """Discover all clusters that run on ``hosts``, including those that serve as a DCS.
 
@@ -102,8 +108,9 @@ def find_clusters(
     leave no cluster to drill, the first error is raised instead. If the hosts set `raft_system`,
     only clusters of that product are returned. With ``partial``, a cluster is returned even if some
     of its members were not found, or if it is split. The ``skipped`` hosts count as unreachable.
+    ``stored`` supplies the variables of an existing file. ``ignored`` excludes a product on a host.
     """
-    found = search(session, hosts)
+    found = _without_ignored(search(session, hosts), ignored)
     found = replace(found, silent={**found.silent, **(skipped or {})})
     systems = list({system.name: system for system in found.systems.values()}.values())
     if any(host.variables.get("raft_system") for host in hosts):
@@ -113,7 +120,7 @@ def find_clusters(
     errors: list[tuple[str, RaftfleetError]] = []
     for system in sorted(systems, key=lambda system: system.name):
         try:
-            every = _nodes_of(session, found, system, group)
+            every = _nodes_of(session, found, system, group, stored=stored)
         except RaftfleetError as error:
             errors.append((system.name, error))
             continue
@@ -141,6 +148,21 @@ def find_clusters(
     return clusters, [f"{name} is left out of the inventory: {error}" for name, error in errors]
 
 
+def _without_ignored(found: Search, ignored: Callable[[Host, str], bool]) -> Search:
+    running = {
+        host: [p for p in processes if not ignored(host, found.systems[p.program].name)]
+        for host, processes in found.running.items()
+    }
+    programs = {process.program for processes in running.values() for process in processes}
+    if not programs:
+        raise TaskError(
+            "all nodes on these hosts are excluded by `ignore` in the project file",
+            hint="remove the product or the inventory group from that list",
+        )
+    systems = {program: system for program, system in found.systems.items() if program in programs}
+    return replace(found, running=running, systems=systems)
+
+
 def _unrelated(
     inventory: Inventory, found: Search, hosts: set[str]
 ) -> tuple[UnreachableError, ...]:
@@ -161,7 +183,12 @@ def _unrelated(
 
 
 def _nodes_of(
-    session: Session, found: Search, system: System, group: str, named: str = ""
+    session: Session,
+    found: Search,
+    system: System,
+    group: str,
+    named: str = "",
+    stored: Stored | None = None,
 ) -> FoundCluster:
     """Read the configuration of every discovered node that runs the product ``system``.
 
@@ -174,17 +201,31 @@ def _nodes_of(
     ]
     variables = session.fleet.host_variables
 
-    def read(item: tuple[Host, str, RunningNode]) -> FoundNode:
-        host, name, process = item
+    def read_with(
+        host: Host, name: str, process: RunningNode, known: StoredVariables | None
+    ) -> FoundNode:
         values = variables.complete(host, host.variables, system, strict=False)
+        if known:
+            values = {**(values if known.partial else {}), **known.variables}
         shared = {
             key: values[key]
             for key in system.variable_defaults or ()
             if key in values
+            and not (known and {key, OVERRIDE + key} & known.written)
             and not (variables.is_explicit(host, key) or process.is_deployed_as(host))
         }
         host = dataclasses.replace(host, variables=values)
-        return found_node(system, group, host, name, process, found.transports[host.name], shared)
+        member = found_node(system, group, host, name, process, found.transports[host.name], shared)
+        return replace(member, outdated=known.outdated) if known else member
+
+    def read(item: tuple[Host, str, RunningNode]) -> FoundNode:
+        host, name, process = item
+        count, attempts = len(found.processes_of(system, host)), []
+        for known in stored(host, system.name, process, count) if stored else [None]:
+            attempts.append(read_with(host, name, process, known))
+            if attempts[-1].has_responded:
+                return attempts[-1]
+        return attempts[0]
 
     results = in_parallel(selected, read)
     nodes = _with_resolved_voters(system, tuple(map(_raise_if_unreachable, results)))

@@ -25,8 +25,6 @@ from raftfleet.transport import CONNECTION_VARIABLES, add_defaults, destination
 from raftfleet.util.messages import warn
 from raftfleet.util.redaction import is_secret_name
 
-from .inventory_file import ADDRESSES
-
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
@@ -161,15 +159,17 @@ def with_command_line(
     given: Mapping[str, Any],
     cluster: FoundCluster,
     inventory: Inventory,
+    *,
+    portable: bool = False,
 ) -> FoundCluster:
     """Return the cluster with command-line variables added to each node's inventory entry.
 
     ``extra`` holds the `-e` variables. Secrets among them are not added, nor are the templates and
     the foreign variables of a file. ``given`` holds SSH settings, which never override a setting
-    that the host already has.
+    that the host already has. With ``portable``, relative paths stay relative, to work in every clone.
     """
     public = {
-        name: _absolute_if_file(name, value)
+        name: value if portable else _absolute_if_file(name, value)
         for name, value in meant_for_raftfleet(extra, [cluster.system]).items()
         if (is_typed(name) or not has_template(value))
         and name != "raft_group"
@@ -181,9 +181,8 @@ def with_command_line(
         host = inventory.hosts.get(member.host.name)
         known = host.variables if host else member.added
         more = {key: value for key, value in add_defaults(known, given).items() if key not in known}
-        inherited = _references(cluster, member, host, inventory) if host else {}
         usable = {name: value for name, value in public.items() if name not in member.conflicts}
-        return replace(member, added={**more, **inherited, **member.added, **usable})
+        return replace(member, added={**more, **member.added, **usable})
 
     return replace(cluster, nodes=tuple(map(added, cluster.nodes)))
 
@@ -197,33 +196,6 @@ def meant_for_raftfleet(extra: Mapping[str, Any], systems: Iterable[System]) -> 
         name: value
         for name, value in extra.items()
         if is_typed(name) or name.removeprefix(OVERRIDE) in known
-    }
-
-
-def _references(
-    cluster: FoundCluster, member: FoundNode, host: Host, inventory: Inventory
-) -> dict[str, str]:
-    """Return templates through which a node with a name of its own gets its host's variables.
-
-    Such a node is in none of the host's inventory groups. A copy would expose secrets and become outdated.
-    """
-    is_temporary = host.source is not None and host.source.name.startswith(TEMPORARY)
-    if member.name == host.name or is_temporary:
-        return {}
-    everyone = inventory.groups["all"].own_variables
-    wanted = {
-        *(name for name in CONNECTION_VARIABLES if name not in ADDRESSES),
-        "ansible_become",
-        "ansible_become_user",
-        "ansible_python_interpreter",
-        *(cluster.system.variable_defaults or ()),
-    }
-    return {
-        name: f"{{{{ hostvars[{str(host.name)!r}].{name} }}}}"
-        for name, value in sorted(host.variables.items())
-        if name.removeprefix(OVERRIDE) in wanted
-        and name in member.host.variables
-        and (has_template(value) or everyone.get(name) is not value)
     }
 
 

@@ -28,6 +28,7 @@ __all__ = [
     "coordinator_among",
     "coordinator_name",
     "name_clusters",
+    "unused_name",
     "with_added",
     "with_member_names",
     "without_coordinators",
@@ -199,12 +200,12 @@ def _own_group(
 
 def _group_name(wanted: str, taken: Collection[str], named: Mapping[str, NamedCluster]) -> str:
     """Return the name of a new inventory group, whose cluster is labelled ``wanted`` if possible."""
-    label = _unused(wanted, {*_RESERVED, *(entry.label for entry in named.values())})
-    return _unused(_BESIDE + label, taken) if label in taken else label
+    label = unused_name(wanted, {*_RESERVED, *(entry.label for entry in named.values())})
+    return unused_name(_BESIDE + label, taken) if label in taken else label
 
 
-def _unused(wanted: str, taken: Collection[str]) -> str:
-    """Return a valid inventory group name that is not taken, such as `cache` or `cache2`."""
+def unused_name(wanted: str, taken: Collection[str]) -> str:
+    """Return a valid name for an inventory group or a cluster that is not taken, such as `cache` or `cache2`."""
     base = re.sub(r"\W+", "_", wanted).strip("_")
     names = (base, *(f"{base}{number}" for number in range(2, len(taken) + 2)))
     return next(name for name in names if name not in taken)

@@ -13,7 +13,22 @@ if TYPE_CHECKING:
     from raftfleet.systems import Node
     from raftfleet.transport import Transport
 
-__all__ = ["FoundNode"]
+__all__ = ["FoundNode", "StoredVariables"]
+
+
+class StoredVariables(Record, frozen=True):
+    """The variables with which an existing file of `raftfleet init` describes a node.
+
+    Attributes:
+        written: The names of those that the file itself sets. The discovery does not question them.
+        outdated: The names of the file's variables that are left out, to be discovered again.
+        partial: Whether they only add to the host's variables, because the node is not in the file.
+    """
+
+    variables: Mapping[str, Any]
+    written: frozenset[str] = frozenset()
+    outdated: frozenset[str] = frozenset()
+    partial: bool = False
 
 
 class FoundNode(Record, frozen=True):
@@ -31,6 +46,7 @@ class FoundNode(Record, frozen=True):
         cluster_id: The ID of the node's cluster, if the product reports one.
         shared: The product's variables in the inventory that can also be those of a role.
         conflicts: For each such variable that is not used, the reason.
+        outdated: The names of the variables in the existing file that no longer describe the node.
     """
 
     name: str
@@ -48,3 +64,9 @@ class FoundNode(Record, frozen=True):
     cluster_id: str = ""
     shared: Mapping[str, Any] = {}
     conflicts: Mapping[str, str] = {}
+    outdated: frozenset[str] = frozenset()
+
+    @property
+    def has_responded(self) -> bool:
+        """Whether the node has reported anything about itself."""
+        return bool(self.version or self.voters or self.leads or self.history)

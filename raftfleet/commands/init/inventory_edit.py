@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import shlex
-import shutil
 import textwrap
 from contextlib import suppress
-from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, Final
 
 import yaml
 
 from raftfleet.errors import UsageError
 
+from .init_file import replace_file
+
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
+    from pathlib import Path
 
     Entries = Mapping[str, Mapping[str, Any]]
 
@@ -44,19 +43,8 @@ def file_of_group(inventories: Sequence[Path], group: str) -> Path:
 
 def insert_hosts(path: Path, group: str, entries: Entries) -> None:
     """Append hosts and their variables to an inventory group, and replace the file atomically."""
-    path = path.resolve()
-    try:
-        before = path.read_bytes().decode()
-        with TemporaryDirectory(prefix=".raftfleet-init-", dir=path.parent) as directory:
-            changed, owner = Path(directory, path.name), path.stat()
-            changed.write_bytes((_with_hosts(before, group, entries) or before).encode())
-            shutil.copymode(path, changed)
-            with suppress(PermissionError):
-                os.chown(changed, owner.st_uid, owner.st_gid)
-            changed.replace(path)
-    except OSError as error:
-        hint = "make the file and its directory writable"
-        raise UsageError(f"cannot write {path}: {error.strerror}", hint=hint) from error
+    before = path.read_bytes().decode()
+    replace_file(path, _with_hosts(before, group, entries) or before)
 
 
 def _with_hosts(text: str, group: str, entries: Entries) -> str:

@@ -21,9 +21,8 @@ if TYPE_CHECKING:
     from .environment import NamedCluster
     from .found import FoundNode
 
-__all__ = ["ADDRESSES", "endpoints_text", "environment_text", "inventory_text"]
+__all__ = ["comments_on", "endpoints_text", "environment_text", "group_text", "inventory_text"]
 
-ADDRESSES = ("ansible_host", "ansible_ssh_host")
 _HEADING = """\
 # An externally managed {system} cluster, discovered by raftfleet init. To preview a drill:
 #
@@ -57,34 +56,31 @@ def inventory_text(
     group: str,
     options: str,
     *,
-    with_hosts: bool,
     store: FoundCluster | None = None,
 ) -> str:
     """Return the text of a YAML inventory for a discovered cluster.
 
     A comment at the top shows an example drill command with the command-line options ``options``.
-    If ``with_hosts`` is true, each host's SSH settings are included. ``store`` is the external
-    service that elects the leader (such as Redis Sentinel), if there is one.
+    ``store`` is the external service that elects the leader (such as Redis Sentinel), if there is one.
     """
     text = _HEADING.format(system=_product(cluster), options=f" {options}".rstrip())
-    text += _group(cluster, group, with_hosts=with_hosts)
+    text += group_text(cluster, group)
     if store:
         name = store.nodes[0].added.get("raft_cluster", "store")
-        text += _line(_STORE.format(name), 4) + _group(store, "store", with_hosts=with_hosts)
+        text += _line(_STORE.format(name), 4) + group_text(store, "store")
     return text
 
 
-def environment_text(clusters: Sequence[NamedCluster], options: str, *, with_hosts: bool) -> str:
+def environment_text(clusters: Sequence[NamedCluster], options: str) -> str:
     """Return the text of a YAML inventory with one inventory group per discovered cluster.
 
-    ``options`` are the command-line options for the example command at the top. If ``with_hosts``
-    is true, each host's SSH settings are included.
+    ``options`` are the command-line options for the example command at the top.
     """
     text = _ENVIRONMENT.format(options=f" {options}".rstrip())
     for entry in clusters:
         role = f", which elects the leader of {', '.join(entry.used_by)}" if entry.used_by else ""
         text += _line(f"# {' '.join(_product(entry.cluster).split())}{role}", 4)
-        text += _group(entry.cluster, entry.name, with_hosts=with_hosts)
+        text += group_text(entry.cluster, entry.name)
     return text
 
 
@@ -113,23 +109,28 @@ def _product(cluster: FoundCluster) -> str:
     return " ".join([cluster.system.name, " and ".join(versions)]).rstrip()
 
 
-def _group(cluster: FoundCluster, group: str, *, with_hosts: bool) -> str:
+def comments_on(cluster: FoundCluster, indent: int, *, timing: bool = True) -> str:
+    """Return the comments that follow a cluster's variables."""
+    ignored = sorted({name for member in cluster.nodes for name in member.conflicts})
+    lines = [ignored and _OVERRIDES.format(", ".join(ignored)), timing and _timing_comment(cluster)]
+    text = "".join(_line(str(line), indent) for line in lines if line)
+    return text + endpoints_text(cluster, indent, "# ")
+
+
+def group_text(cluster: FoundCluster, group: str) -> str:
+    """Return the YAML of a cluster's inventory group."""
     added = {member.name: with_overrides(member.added) for member in cluster.nodes}
     common = _common(added)
     setups = {member.name: _without_secrets(member.setup) for member in cluster.nodes}
     setup = _common(setups)
     text = _line(f"{group}:", 4) + _line("vars:", 6) + _yaml(common, 8)
-    if ignored := sorted({name for member in cluster.nodes for name in member.conflicts}):
-        text += _line(_OVERRIDES.format(", ".join(ignored)), 8)
-    if comment := _timing_comment(cluster):
-        text += _line(comment, 8)
-    text += endpoints_text(cluster, 8, "# ")
+    text += comments_on(cluster, 8)
     if setup:
         text += _line(_SETUP, 8) + _yaml(setup, 8, "# ")
     text += _line("hosts:", 6)
     for member in cluster.nodes:
         variables = {
-            **_connection(member, with_hosts=with_hosts),
+            **_connection(member),
             **_rest(added[member.name], common),
         }
         text += _yaml({member.name: None}, 8).replace(": null\n", ":\n")
@@ -137,18 +138,10 @@ def _group(cluster: FoundCluster, group: str, *, with_hosts: bool) -> str:
     return text
 
 
-def _connection(member: FoundNode, *, with_hosts: bool) -> dict[str, Any]:
-    """Return the SSH variables, such as `ansible_user`, to write for a node in the new inventory.
-
-    None are needed if the user's inventory already has a host with the node's name. Under another
-    name, the node needs only its address, because its entry refers to the host's other variables.
-    """
-    renamed = member.name != member.host.name
-    if not (with_hosts or renamed):
-        return {}
-    known = member.host.own_variables if with_hosts else member.host.variables
-    names = CONNECTION_VARIABLES if with_hosts else ADDRESSES
-    connection = _without_secrets({name: known[name] for name in names if name in known})
+def _connection(member: FoundNode) -> dict[str, Any]:
+    """Return the SSH variables, such as `ansible_user`, to write for a node in the new inventory."""
+    renamed, known = member.name != member.host.name, member.host.own_variables
+    connection = _without_secrets({n: known[n] for n in CONNECTION_VARIABLES if n in known})
     return {"ansible_host": member.host.name, **connection} if renamed else connection
 
 

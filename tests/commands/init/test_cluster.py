@@ -61,27 +61,25 @@ def test_incomplete_or_multiple_clusters_are_refused(
         check_one_cluster(FoundCluster(SYSTEM, tuple(nodes), (), tuple(silent)))
 
 
-def hosts_of(*nodes: FoundNode, with_hosts: bool) -> tuple[str, dict[str, Any], dict[str, Any]]:
-    text = inventory_text(FoundCluster(SYSTEM, nodes, ()), "raft", "-i x", with_hosts=with_hosts)
+def hosts_of(*nodes: FoundNode) -> tuple[str, dict[str, Any], dict[str, Any]]:
+    text = inventory_text(FoundCluster(SYSTEM, nodes, ()), "raft", "-i x")
     group = yaml.safe_load(text)["all"]["children"]["raft"]
     return text, group["vars"], group["hosts"]
 
 
 def test_discovered_settings_are_written_as_comments() -> None:
-    text, common, hosts = hosts_of(
-        node("a", raft_service="x"), node("b", raft_service="x"), with_hosts=False
-    )
+    text, common, hosts = hosts_of(node("a", raft_service="x"), node("b", raft_service="x"))
     assert common == {"raft_service": "x"}
-    assert hosts == {"a": None, "b": None}
+    assert hosts == {name: {"ansible_port": 2222} for name in "ab"}
     assert "        # etcd_client_port: 2379\n" in text
     assert "expected 0.8-2.1 s after" in text
 
 
 def test_nodes_that_share_a_host_get_distinct_names_and_its_address() -> None:
     nodes = [node(f"h-{unit}", host="h", raft_service=unit) for unit in ("a", "b")]
-    _, common, hosts = hosts_of(*nodes, with_hosts=False)
+    _, common, hosts = hosts_of(*nodes)
     assert common is None
-    reached = {"ansible_host": "h"}  # `with_command_line` adds references to the other variables
+    reached = {"ansible_host": "h", "ansible_port": 2222}
     assert hosts == {f"h-{unit}": {**reached, "raft_service": unit} for unit in ("a", "b")}
 
 

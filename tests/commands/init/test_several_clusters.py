@@ -2,133 +2,23 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import pytest
 import yaml
 from msgspec.structs import replace
 
 from raftfleet.cli import run
-from raftfleet.cluster import RunningNode, make_nodes
 from raftfleet.commands.init import coordinator, environment
-from raftfleet.commands.init.found import FoundNode
-from raftfleet.commands.init.search import Search
-from raftfleet.errors import ExitCode, TaskError, UnreachableError
+from raftfleet.errors import ExitCode
 from raftfleet.project.fleet import offline_fleet
 from raftfleet.project.raftfleet_toml import project_settings
 from raftfleet.session import RunOptions, list_clusters
-from raftfleet.systems import system_named
-from raftfleet.testing.transport import FakeTransport
-from raftfleet.transport import Exited
+
+from .fake_hosts import HOSTS, Environment, chosen_on
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-    from pathlib import Path
-
-    from raftfleet.commands.init.cluster import FoundCluster
-    from raftfleet.inventory import Host
-    from raftfleet.systems import System
-
-HOSTS = [f"192.0.2.{number}" for number in range(1, 7)]
-
-
-class Environment:
-    """Fake hosts. `add` puts the nodes of a cluster on them, and `init` discovers those."""
-
-    def __init__(self, folder: Path) -> None:
-        self.path = folder / "hosts.yml"
-        self.nodes: dict[tuple[str, str], tuple[str, dict[str, Any], dict[str, Any]]] = {}
-        self.broken: set[str] = set()
-        self.down: set[str] = set()
-        self.added: dict[str, dict[str, Any]] = {}
-        self.verified: dict[str, bool] = {}
-
-    def add(self, system: str, unit: str, hosts: Sequence[str], **settings: Any) -> None:
-        is_etcd = system == "etcd"
-        ids = [f"m{index}" for index in range(len(hosts))] if is_etcd else hosts
-        for host, node_id in zip(hosts, ids, strict=True):
-            reported: dict[str, Any] = {"leads": ("group",) if host == hosts[0] else ()}
-            if is_etcd:
-                reported |= {"voters": frozenset(ids), "cluster_id": f"{unit} {hosts[0]}"}
-            elif system == "redis":
-                reported["history"] = hosts[0]
-            self.nodes[host, unit] = system, {"raft_node_id": node_id, **settings}, reported
-
-    def search(self, _: object, hosts: Sequence[Host]) -> Search:
-        running = {
-            host: [
-                RunningNode(system, unit, {"raft_service": f"{unit}.service"}, "")
-                for (name, unit), (system, *_) in self.nodes.items()
-                if name == host.name
-            ]
-            for host in hosts
-            if host.name not in self.down
-        }
-        systems = {n.program: system_named(n.program) for nodes in running.values() for n in nodes}
-        transports = {host.name: FakeTransport(host.name) for host in hosts}
-        for transport in transports.values():
-            transport.on("act=list;*")  # no proxy runs
-            transport.on("cat /proc/*", Exited(status=0, stdout=b"sshd\npostgres\n"))
-        silent = {
-            h.name: UnreachableError(f"{h.name} is down") for h in hosts if h.name in self.down
-        }
-        return Search(running, systems, transports, silent)
-
-    def found_node(self, system: System, _: str, host: Host, name: str, *more: Any) -> FoundNode:
-        process, transport, _ = more
-        _, setup, reported = self.nodes[host.name, process.name]
-        added = {"raft_system": system.name, **process.variables, **self.added.get(host.name, {})}
-        (node,) = make_nodes(system, {name: {"ansible_host": host.name, **added, **setup}})
-        return FoundNode(name, host, added, setup, node, transport, process.name, **reported)
-
-    def verify(self, options: RunOptions, *, writes: bool) -> str:
-        fleet = offline_fleet(options)
-        if fleet.group in self.broken:
-            raise TaskError("the password was rejected")
-        self.verified[fleet.group] = writes
-        return f"checked {len(fleet.hosts)} nodes"
-
-    def init(self, *words: str, code: int = 0) -> dict[str, tuple[str, int, tuple[str, ...]]]:
-        """Return the product, the size and the dependencies of each cluster in the new file."""
-        hosts = dict.fromkeys(host for host, _ in self.nodes)
-        assert run(["init", *hosts, *words]) == code
-        clusters = list_clusters(RunOptions(inventories=[self.path]))
-        return {each.name: (each.system, len(each.hosts), each.depends_on) for each in clusters}
-
-
-def chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
-    return "redis-sentinel" if cluster.system.name == "redis" else "etcd", tuple(HOSTS[:3])
-
-
-@pytest.fixture
-def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Environment:
-    monkeypatch.chdir(tmp_path)
-    fake = Environment(tmp_path)
-    replacements = {
-        "cluster.search": fake.search,
-        "cluster.found_node": fake.found_node,
-        "attach.verify": fake.verify,
-        "standard_client._with_routes": lambda cluster, _group: cluster,
-        "attach.missing_privileges": lambda *_: (),
-        "environment.chosen_on": chosen_on,
-        "environment.with_sentinel_variables": lambda cluster, _: cluster,
-    }
-    for name, replacement in replacements.items():
-        monkeypatch.setattr(f"raftfleet.commands.init.{name}", replacement)
-    return fake
-
-
-@pytest.fixture
-def staging(hosts: Environment) -> Environment:
-    """etcd, Redis with Sentinel, and Patroni with its own etcd, all on three hosts."""
-    hosts.add("etcd", "etcd", HOSTS[:3])
-    hosts.add("etcd", "dcs", HOSTS[:3], etcd_client_port=2479, etcd_peer_port=2480)
-    hosts.add(
-        "patroni", "patroni", HOSTS[:2], patroni_store_port=2479, patroni_store_peer_port=2480
-    )
-    hosts.add("redis", "redis-server", HOSTS[:3])
-    hosts.add("redis-sentinel", "redis-sentinel", HOSTS[:3])
-    return hosts
 
 
 def test_three_products_and_their_coordinators_get_one_inventory(staging: Environment) -> None:
@@ -304,7 +194,7 @@ class TestExistingProject:
         printed = capsys.readouterr()
         assert "pc cannot be searched for nodes" in printed.err
         assert printed.out.endswith("drill crash --plan\n")
-        assert self.clusters() == {"raft": 3}
+        assert self.clusters() == {"etcd": 3}
 
     def test_a_skipped_host_in_the_group_of_the_nodes_stops_init(
         self, hosts: Environment, monkeypatch: pytest.MonkeyPatch
@@ -331,7 +221,7 @@ class TestExistingProject:
         assert run(["init", *words]) == 0
         assert [*offline_fleet(RunOptions()).hosts] == HOSTS[3:]
 
-    def test_a_node_with_its_own_name_gets_the_secrets_of_its_host(
+    def test_a_node_with_its_own_variables_gets_the_secrets_of_its_host(
         self, hosts: Environment
     ) -> None:
         hosts.add("etcd", "etcd", HOSTS[:3])
@@ -340,10 +230,11 @@ class TestExistingProject:
         secrets = ["etcd_password=canary-1", "ansible_become_password=canary-2", "ansible_user=ops"]
         self.inventory(db=HOSTS[:3], **{"db:vars": secrets})
         assert run(["init"]) == 0
-        assert "canary" not in (self.directory / "raftfleet.yml").read_text()
+        assert "canary" not in (self.directory / ".raftfleet.yml").read_text()
         self.inventory(db=HOSTS[:3], **{"db:vars": [*secrets, "ansible_user=deploy"]})
         fleet = offline_fleet(RunOptions(cluster="events"))
-        variables = fleet.variables(fleet.hosts[f"{HOSTS[0]}-events"])
+        variables = fleet.variables(fleet.hosts[HOSTS[0]])
+        assert (variables["raft_service"], variables["api_via"]) == ("events.service", "ssh")
         assert variables["ansible_user"] == "deploy"
         assert (variables["etcd_password"], variables["ansible_become_password"]) == (
             "canary-1",
@@ -363,7 +254,7 @@ class TestExistingProject:
         ]
         (self.directory / "site.yml").write_text("\n".join(lines))
         assert run(["init", "-e", "@site.yml", "-e", "victim=leader"]) == 0
-        written = (self.directory / "raftfleet.yml").read_text()
+        written = (self.directory / ".raftfleet.yml").read_text()
         assert "canary" not in written
         assert "max_outage: 9s" in written
         assert "victim: leader" in written

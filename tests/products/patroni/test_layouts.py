@@ -157,9 +157,9 @@ class TestPairWithSeparateDcs:
         path = fleet.write("bare.yml", yaml.safe_dump(bare))
         output = fleet.run("init", "-i", path, "-o", "found.yml")
         assert output.code == 0, output.text
-        found = yaml.safe_load((fleet.folder / "found.yml").read_text())["all"]["children"]["store"]
-        assert found["vars"]["raft_system"] == "etcd"
-        assert {*found["hosts"]} == {
+        found = yaml.safe_load((fleet.folder / "found.yml").read_text())["clusters"]["patroni_dcs"]
+        assert found["product"] == "etcd"
+        assert {*found["addresses"]} == {
             host["ansible_host"] for host in groups["store"]["hosts"].values()
         }
 

@@ -301,11 +301,11 @@ class TestSentinelsElsewhere:
             "init", "-i", pair.write("bare.yml", yaml.safe_dump(bare)), "-o", "found.yml"
         )
         assert output.code == 0, output.text
-        discovered = yaml.safe_load((pair.folder / "found.yml").read_text())["all"]["children"]
+        discovered = yaml.safe_load((pair.folder / "found.yml").read_text())["clusters"]
         sentinels = sorted(host["ansible_host"] for host in groups["store"]["hosts"].values())
-        assert discovered["raft"]["vars"]["redis_sentinels"] == sentinels
-        assert list(discovered["store"]["hosts"]) == sentinels
-        assert discovered["store"]["vars"]["raft_system"] == "redis-sentinel"
+        assert discovered["redis_sentinel"]["addresses"] == sentinels
+        assert discovered["redis_sentinel"]["product"] == "redis-sentinel"
+        assert pair.run("status", "-i", "bare.yml", "-i", "found.yml").code == 0
         status = ("status", "-i", "bare.yml", "-i", "found.yml", "-e", "raft_group=store")
         output = pair.run(*status)
         assert output.code == 0, output.text

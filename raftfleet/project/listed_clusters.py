@@ -1,0 +1,300 @@
+"""Applies the project file to the user's inventory, which gives each listed cluster its nodes.
+
+Hosts, addresses, logins and limits are never stored in that file, so they are looked up here on
+every run.
+"""
+
+from __future__ import annotations
+
+from functools import cache, partial
+from itertools import combinations
+from typing import TYPE_CHECKING, Any, Final
+
+from raftfleet.errors import SourceError, UsageError
+from raftfleet.inventory import mark_of, patterns
+from raftfleet.playbook import has_template, trust_as_template
+from raftfleet.transport import CONNECTION_VARIABLES
+from raftfleet.util.record import Record
+
+from .host_variables import OVERRIDE
+from .project_file import HOST, cluster_entries, parse_project_file
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping
+
+    from raftfleet.inventory import Host, Inventory
+    from raftfleet.inventory.precedence import GroupMerge
+
+    from .project_file import ClusterEntry
+
+__all__ = ["ADDRESSES", "SUPERVISORS", "ListedCluster", "ListedClusters", "ancestors", "group_name"]
+
+ADDRESSES: Final = ("ansible_host", "ansible_ssh_host")
+SUPERVISORS: Final = ("raft_service", "raft_container", "raft_static_pod")
+"""The variables that name a node's unit, container or pod."""
+
+
+class ListedCluster(Record, frozen=True):
+    """A cluster of the project file, with its nodes in today's inventory.
+
+    Attributes:
+        group: The inventory group that holds exactly its nodes.
+        nodes: For each node, the inventory host whose groups and login it has. For a node at one of
+            the entry's ``addresses``, that is a host of another node.
+        own_groups: The user's inventory groups that the entry refers to.
+    """
+
+    entry: ClusterEntry
+    group: str
+    nodes: Mapping[str, Host]
+    own_groups: frozenset[str]
+
+    def host_of(self, node: str) -> str:
+        """Return the inventory name or the address of a node's host."""
+        return str(self.entry.nodes.get(node, {}).get(HOST, node))
+
+
+class ListedClusters:
+    """The clusters that the project files of an inventory list.
+
+    Attributes:
+        inventory: The user's inventory with a group for each cluster, and with the nodes that are
+            not among its hosts.
+        clusters: The clusters that have nodes, by inventory group.
+        outdated: An error for each cluster of which the inventory has no host, by name.
+        warnings: A message for each other name in the files that the inventory does not have.
+    """
+
+    def __init__(self, inventory: Inventory) -> None:
+        self.inventory = self._given = inventory
+        self.files = [parse_project_file(*file) for file in inventory.project_files.items()]
+        self.clusters: dict[str, ListedCluster] = {}
+        self.outdated: dict[str, SourceError] = {}
+        self.warnings: list[str] = []
+        self._entries = cluster_entries(self.files)
+        if self._entries:
+            self.inventory = inventory.adjusted()  # `with_host` modifies its inventory
+        for entry in self._entries:
+            if nodes := self._nodes(entry):
+                self._add(entry, nodes)
+            else:
+                self.outdated[entry.name] = _outdated(entry)
+
+    def coordinator_of(self, cluster: ListedCluster) -> ListedCluster | None:
+        """Return the DCS or the Sentinels of a cluster, if the file lists them."""
+        wanted = cluster.entry.coordinator
+        return next((c for c in self.clusters.values() if c.entry.name == wanted), None)
+
+    def view_of(self, group: str, inventory: Inventory, defaults: Mapping[str, Any]) -> Inventory:
+        """Return ``inventory`` with the variables of one cluster on the hosts of its nodes."""
+        cluster = self.clusters[group]
+        scopes = {node: partial(self._variables, cluster, node, defaults) for node in cluster.nodes}
+        return inventory.adjusted(scopes=scopes)
+
+    def check_unambiguous(self, group: str) -> None:
+        """Raise `SourceError` if it is unknown which of two groups' values is meant for a cluster."""
+        cluster, groups = self.clusters[group], self._given.groups
+        hosts = {host.name for host in cluster.nodes.values()}
+        others = [
+            other
+            for other in self.clusters.values()
+            if other is not cluster and hosts & {host.name for host in other.nodes.values()}
+        ]
+        visible = self._visible(cluster, next(iter(cluster.nodes.values())))
+        candidates = [name for name in visible if {*groups[name].hosts} == hosts]
+        is_decided = len(cluster.own_groups) == 1 or not cluster.own_groups <= {*candidates}
+        decided = {
+            variable
+            for name in self._own(cluster)
+            if is_decided or name == group
+            for variable in groups.get(name, self.inventory.groups[group]).own_variables
+        }
+        for first, second in combinations(candidates if others else (), 2):
+            if {first, second} & ancestors(self._given, [first, second]):
+                continue
+            values, other_values = groups[first].own_variables, groups[second].own_variables
+            for name in sorted(values.keys() & other_values.keys() & _cluster_settings() - decided):
+                if values[name] != other_values[name]:
+                    raise SourceError(
+                        f"the inventory groups `{first}` and `{second}` set different values of `{name}` "
+                        f"on hosts that run several clusters. It is unknown which applies to `{cluster.entry.name}`",
+                        mark_of(values[name]) or cluster.entry.mark,
+                        hint=f"set `group` of this cluster to one of them in {_file_of(cluster.entry)}",
+                    )
+
+    def _hosts(self, entry: ClusterEntry) -> list[Host]:
+        known = self._given.hosts
+        try:
+            selected = self._given.select(entry.group) if entry.group else []
+        except UsageError as error:
+            raise SourceError(error.message, entry.mark, hint=error.hint) from None
+        # `select` also returns the implicit localhost, which is not a host of the inventory.
+        names = dict.fromkeys([*(host.name for host in selected), *entry.hosts])
+        return [known[name] for name in names if name in known]
+
+    def _nodes(self, entry: ClusterEntry) -> dict[str, Host]:
+        hosts = {host.name: host for host in self._hosts(entry)}
+        served = (other for other in self._entries if other.coordinator == entry.name)
+        peers = [*hosts.values(), *(host for other in served for host in self._hosts(other))]
+        for address in entry.addresses:
+            if address in self._given.hosts or peers:
+                hosts.setdefault(address, self._given.hosts.get(address) or peers[0])
+        missing = [name for name in entry.hosts if name not in hosts]
+        missing += [part for part in self._given.unmatched(entry.group) if part[0] != "!"]
+        if hosts and missing:
+            self.warnings.append(
+                f"{_file_of(entry)} lists {', '.join(missing)} for the cluster `{entry.name}`, but the "
+                "inventory has no such host or group. Run `raftfleet init` to update the file"
+            )
+        return {
+            node: host
+            for name, host in hosts.items()
+            for node in [n for n, own in entry.nodes.items() if own.get(HOST) == name] or [name]
+        }
+
+    def _add(self, entry: ClusterEntry, nodes: Mapping[str, Host]) -> None:
+        groups = self._given.groups
+        parts = (part.removeprefix("&") for part in patterns.split(entry.group))
+        own_groups = frozenset(part for part in parts if part in groups and part != "all")
+        unusable = {name for name in groups if {*groups[name].hosts} != {*nodes}}
+        unusable |= {*groups} - own_groups | {*self.clusters, *self._given.hosts}
+        unusable |= {other.alias for other in self._entries if other is not entry}
+        cluster = ListedCluster(entry, group_name(entry, unusable), nodes, own_groups)
+        self.clusters[cluster.group] = cluster
+        for node, host in nodes.items():
+            is_new = node not in self.inventory.hosts
+            login = _login(host, cluster.host_of(node)) if is_new else {}
+            if is_new or cluster.group not in groups:
+                self.inventory = self.inventory.with_host(node, [cluster.group], (), login)
+
+    def _variables(
+        self,
+        cluster: ListedCluster,
+        node: str,
+        defaults: Mapping[str, Any],
+        merge: GroupMerge,
+        of_host: Mapping[str, Any],
+    ) -> dict[str, Any]:
+        """Return the variables of a node. Each step overrides the ones before it."""
+        entry, host, own_groups = cluster.entry, cluster.nodes[node], self._own(cluster)
+        visible, everything = self._visible(cluster, host), merge(host.groups)
+        # Templates can refer to any variable of the host, so only raftfleet's settings are withheld.
+        rivals = [other for other in self.clusters.values() if other is not cluster]
+        prefixes = tuple(_prefix(entry) for other in rivals if other.entry.product == entry.product)
+        variables = {
+            name: value
+            for name, value in everything.items()
+            if not _is_setting(name) and not name.removeprefix(OVERRIDE).startswith(prefixes)
+        }
+        variables |= {**defaults, **_without_login(merge(visible)), **entry.variables}
+        inner = [name for name in (*visible, cluster.group) if name in own_groups]
+        defined = {name for group in inner for name in self.inventory.groups[group].own_variables}
+        variables |= {
+            name: value
+            for name, value in merge(inner).items()
+            if name in defined and (name not in everything or not name.startswith("ansible_"))
+        }
+        if node != host.name and cluster.host_of(node) == host.name:
+            variables |= host.own_variables
+        listed = {name: value for name, value in entry.nodes.get(node, {}).items() if name != HOST}
+        variables |= {**of_host, **listed}
+        variables |= {
+            name: entry.variables[name]
+            for name in SUPERVISORS
+            if name in entry.variables and name not in listed
+        }
+        if coordinator := self.coordinator_of(cluster):
+            variables["store_group"] = coordinator.group
+        elif "store" in self.clusters:  # the default belongs to another cluster
+            variables.setdefault("store_group", f"{entry.name}_store")
+        return variables | {"raft_system": entry.product, "raft_cluster": entry.name}
+
+    def _own(self, cluster: ListedCluster) -> set[str]:
+        """Return the inventory groups whose variables are meant for this cluster."""
+        name, others = cluster.entry.name, [c for c in self.clusters.values() if c is not cluster]
+        # A DCS or Sentinels can use the group of the cluster that they serve, but not its settings.
+        served = {
+            g for other in others if other.entry.coordinator == name for g in other.own_groups
+        }
+        claimed = {group for other in others for group in other.own_groups} - cluster.own_groups
+        return {cluster.group} | _descendants(self._given, cluster.own_groups - served) - claimed
+
+    def _visible(self, cluster: ListedCluster, host: Host) -> list[str]:
+        """Return a host's inventory groups, except those that it is in only for another cluster."""
+        own_groups = self._own(cluster)
+        above = ancestors(self._given, own_groups)
+        foreign = {g for c in self.clusters.values() if c is not cluster for g in c.own_groups}
+        hidden = _descendants(self._given, foreign - above) - own_groups - above
+        groups = self._given.groups
+        direct = {g for g in host.groups if host.name in groups[g].direct or g in own_groups}
+        kept = (direct - hidden) | ancestors(self._given, direct - hidden)
+        return [name for name in host.groups if name in kept - hidden]
+
+
+def group_name(entry: ClusterEntry, unusable: Collection[str]) -> str:
+    """Return the name of the inventory group for a cluster's nodes."""
+    names = (entry.alias, entry.name, *(f"{OVERRIDE * count}{entry.name}" for count in (1, 2, 3)))
+    return next(name for name in names if name and name not in unusable)
+
+
+def ancestors(inventory: Inventory, names: Iterable[str]) -> set[str]:
+    """Return the inventory groups that contain one of these groups, directly or indirectly."""
+    children = {*names}
+    parents = {name for name, group in inventory.groups.items() if children & {*group.children}}
+    return parents and parents | ancestors(inventory, parents)
+
+
+def _descendants(inventory: Inventory, names: Iterable[str]) -> set[str]:
+    """Return these inventory groups and all groups below them."""
+    return {*names}.union(*(_descendants(inventory, inventory.groups[n].children) for n in names))
+
+
+@cache
+def _cluster_settings() -> frozenset[str]:
+    """Return raftfleet's variables that describe a cluster, as opposed to a host."""
+    from raftfleet.drills.known_variables import NAMES, SSH  # noqa: PLC0415 - loads the features
+
+    return NAMES - {*SSH, *CONNECTION_VARIABLES, "raft_zone", "raft_addresses"}
+
+
+def _is_setting(name: str) -> bool:
+    return name.removeprefix(OVERRIDE) in _cluster_settings()
+
+
+def _prefix(entry: ClusterEntry) -> str:
+    from raftfleet.systems.described.description import prefix_of  # noqa: PLC0415 - only for a cluster
+
+    return prefix_of(entry.product)
+
+
+def _without_login(variables: Mapping[str, Any]) -> dict[str, Any]:
+    """Drop the `ansible_*` variables, which all of a host's groups determine, as in Ansible."""
+    return {name: value for name, value in variables.items() if not name.startswith("ansible_")}
+
+
+def _login(like: Host, host: str) -> dict[str, Any]:
+    """Return the SSH variables of a new node on ``host``, which logs in as the host ``like`` does."""
+    login = {
+        name: trust_as_template(f"{{{{ hostvars[{str(like.name)!r}].{name} }}}}")
+        if has_template(value)
+        else value
+        for name, value in like.variables.items()
+        if name.startswith("ansible_")
+    }
+    if host == like.name:
+        return {"ansible_host": host, **login}
+    login.pop("ansible_connection", None)
+    return login | {name: host for name in ADDRESSES if name in {*login, "ansible_host"}}
+
+
+def _file_of(entry: ClusterEntry) -> str:
+    return entry.mark.file if entry.mark else "the project file"
+
+
+def _outdated(entry: ClusterEntry) -> SourceError:
+    listed = f"the group `{entry.group}`" if entry.group else ", ".join(entry.hosts) or "addresses"
+    return SourceError(
+        f"the cluster `{entry.name}` refers to {listed}, but the inventory has no such hosts",
+        entry.mark,
+        hint=f"run `raftfleet init` to update {_file_of(entry)}",
+    )

@@ -1,0 +1,45 @@
+"""Fixtures with fake hosts."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from .fake_hosts import HOSTS, Environment, chosen_on
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+@pytest.fixture
+def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Environment:
+    monkeypatch.chdir(tmp_path)
+    fake = Environment(tmp_path)
+    replacements = {
+        "cluster.search": fake.search,
+        "cluster.found_node": fake.found_node,
+        "unlisted.search": fake.search,
+        "attach.verify": fake.verify,
+        "update.verify": fake.verify,
+        "standard_client._with_routes": lambda cluster, _group: cluster,
+        "attach.missing_privileges": lambda *_: (),
+        "environment.chosen_on": chosen_on,
+        "environment.with_sentinel_variables": lambda cluster, _: cluster,
+    }
+    for name, replacement in replacements.items():
+        monkeypatch.setattr(f"raftfleet.commands.init.{name}", replacement)
+    return fake
+
+
+@pytest.fixture
+def staging(hosts: Environment) -> Environment:
+    """etcd, Redis with Sentinel, and Patroni with its own etcd, all on three hosts."""
+    hosts.add("etcd", "etcd", HOSTS[:3])
+    hosts.add("etcd", "dcs", HOSTS[:3], etcd_client_port=2479, etcd_peer_port=2480)
+    hosts.add(
+        "patroni", "patroni", HOSTS[:2], patroni_store_port=2479, patroni_store_peer_port=2480
+    )
+    hosts.add("redis", "redis-server", HOSTS[:3])
+    hosts.add("redis-sentinel", "redis-sentinel", HOSTS[:3])
+    return hosts

@@ -1,0 +1,354 @@
+"""`raftfleet init` in a project that changes, on fake hosts."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import pytest
+import yaml
+
+from raftfleet.cli import run
+from raftfleet.commands.init.unlisted import warn_about_unlisted_clusters
+from raftfleet.errors import ExitCode, UsageError
+from raftfleet.judge.history.identity import Identity
+from raftfleet.project.fleet import offline_fleet
+from raftfleet.session import RunOptions, list_clusters
+from raftfleet.util.messages import warn_once
+
+from .fake_hosts import HOSTS
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from .fake_hosts import Environment
+
+    Capture = pytest.CaptureFixture[str]
+
+FILE = Path("inventory/.raftfleet.yml")
+EARLIER = Path(__file__).parents[2] / "compatibility/init-1.5.0"
+DIFFERS = ExitCode.DRILL_FAILED
+
+
+@pytest.fixture
+def project(hosts: Environment) -> Environment:
+    warn_once.cache_clear()
+    Path("inventory/group_vars").mkdir(parents=True)
+    Path("ansible.cfg").write_text("[defaults]\ninventory = inventory/hosts\n")
+    return hosts
+
+
+def inventory(**groups: Sequence[str]) -> None:
+    lines = (line for name, hosts in groups.items() for line in (f"[{name}]", *hosts))
+    Path("inventory/hosts").write_text("\n".join(lines))
+
+
+def entries() -> dict[str, Any]:
+    return dict(yaml.safe_load(FILE.read_text())["clusters"])
+
+
+def nodes() -> dict[str, list[str]]:
+    return {cluster.name: [*cluster.hosts] for cluster in list_clusters(RunOptions())}
+
+
+def variable(cluster: str, name: str) -> Any:
+    fleet = offline_fleet(RunOptions(cluster=cluster))
+    return fleet.variables(next(iter(fleet.hosts.values()))).get(name)
+
+
+class TestFirstInit:
+    def test_the_file_holds_no_host_and_no_login(self, project: Environment) -> None:
+        project.add("etcd", "etcd", HOSTS[:3])
+        inventory(kv=HOSTS[:3], web=HOSTS[3:])
+        assert run(["init", "-u", "anna", "--key-file", "id_anna", "-e", "ansible_port=22"]) == 0
+        variables = {"raft_service": "etcd.service", "raft_standard_client": True}
+        assert entries() == {
+            "etcd": {"product": "etcd", "group": "kv", "alias": "raft", "vars": variables}
+        }
+
+    def test_ansible_does_not_read_it_in_a_directory(self, project: Environment) -> None:
+        project.add("etcd", "etcd", HOSTS[:3])
+        inventory(etcd=HOSTS[:3])
+        command = [Path(sys.executable).with_name("ansible-inventory"), "-i", "inventory", "--list"]
+
+        def listing() -> tuple[bytes, bytes]:
+            result = subprocess.run(
+                command, stdin=subprocess.DEVNULL, capture_output=True, check=True
+            )
+            return result.stdout, result.stderr
+
+        before = listing()
+        assert run(["init"]) == 0
+        assert listing() == before
+        assert [c.name for c in list_clusters(RunOptions(inventories=[Path("inventory")]))] == [
+            "etcd"
+        ]
+
+    @pytest.mark.parametrize(
+        ("groups", "expected"),
+        [
+            ({"prod": HOSTS[:3], "etcd_nodes": HOSTS[:3]}, {"group": "etcd_nodes"}),
+            ({"first": HOSTS[:1], "rest": HOSTS[1:3], "web": HOSTS[3:]}, {"group": "first:rest"}),
+            ({"etcd": HOSTS[:4]}, {"group": f"etcd:!{HOSTS[3]}"}),
+            ({"db": HOSTS[:3], "eu": HOSTS[:3]}, {"group": "db:&eu"}),
+            ({"servers": HOSTS}, {"hosts": HOSTS[:3]}),
+        ],
+    )
+    def test_hosts_are_listed_only_if_no_group_matches(
+        self, project: Environment, groups: dict[str, list[str]], expected: dict[str, Any]
+    ) -> None:
+        project.add("etcd", "etcd", HOSTS[:3])
+        inventory(**groups)
+        assert run(["init"]) == 0
+        assert {k: v for k, v in entries()["etcd"].items() if k in {"group", "hosts"}} == expected
+        assert nodes() == {"etcd": HOSTS[:3]}
+        assert run(["init", "--plan"]) == 0
+
+    @pytest.mark.usefixtures("project", "staging")
+    def test_coordinators_refer_to_groups_too(self) -> None:
+        inventory(etcd=HOSTS[:3], dcs=HOSTS[:3], postgres=HOSTS[:2], cache=HOSTS[:3])
+        assert run(["init"]) == 0
+        assert {name: entry["group"] for name, entry in entries().items()} == {
+            "etcd": "etcd",
+            "patroni": "postgres",
+            "patroni_dcs": "dcs",
+            "redis": "cache",
+            "redis_sentinel": "cache",
+        }
+        assert run(["init", "--plan"]) == 0
+
+    def test_several_nodes_on_a_host_get_its_login(self, project: Environment) -> None:
+        for unit in ("a", "b"):
+            project.add("nats", unit, HOSTS[:1], raft_node_id=unit, raft_port_offset=0)
+        project.nodes[HOSTS[0], "b"][2]["leads"] = ()
+        inventory(nats=[f"{HOSTS[0]} ansible_user=ops"])
+        assert run(["init"]) == 0
+        assert nodes() == {"nats": [f"{HOSTS[0]}-a", f"{HOSTS[0]}-b"]}
+        assert (variable("nats", "ansible_host"), variable("nats", "ansible_user")) == (
+            HOSTS[0],
+            "ops",
+        )
+        assert run(["init", "--plan"]) == 0
+
+    def test_a_deleted_file_gets_the_name_from_the_history(
+        self, project: Environment, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        earlier = {
+            1: Identity("raft", "etcd", (f"{HOSTS[0]}:2379",)),
+            2: Identity("x", "etcd", ("y:2379",)),
+        }
+        monkeypatch.setattr("raftfleet.commands.init.naming.read_identities", lambda _: earlier)
+        project.add("etcd", "etcd", HOSTS[:3])
+        project.add("redis", "redis", HOSTS[:3])
+        project.add("redis-sentinel", "sentinel", HOSTS[:3])
+        inventory(etcd=HOSTS[:3], redis=HOSTS[:3])
+        assert run(["init"]) == 0
+        assert [*nodes()] == ["raft", "redis", "redis_sentinel"]
+
+
+class TestRepeatedInit:
+    @pytest.fixture(autouse=True)
+    def _first(self, project: Environment, capsys: Capture) -> None:
+        project.add("etcd", "etcd", HOSTS[:3])
+        inventory(kv=HOSTS[:3])
+        assert run(["init"]) == 0
+        edited = FILE.read_text().replace(
+            "    vars:\n", "    vars:\n      # agreed in May\n      max_outage: 9s  # RTO\n"
+        )
+        FILE.write_text(
+            edited.replace("  etcd:", "  orders:").replace("      raft_standard_client: true\n", "")
+        )
+        self.text = FILE.read_text()
+        capsys.readouterr()
+
+    def test_without_a_difference_nothing_changes(self, capsys: Capture) -> None:
+        assert (run(["init", "--plan"]), run(["init"])) == (0, 0)
+        assert "is up to date" in capsys.readouterr().out
+        assert FILE.read_text() == self.text
+
+    def test_a_new_cluster_is_named_shown_and_added(
+        self, project: Environment, capsys: Capture
+    ) -> None:
+        warn_about_unlisted_clusters(RunOptions())
+        assert not capsys.readouterr().err
+        project.add("nats", "nats", HOSTS[:3])
+        inventory(kv=HOSTS[:3], bus=HOSTS[:3])
+        warn_about_unlisted_clusters(RunOptions())
+        assert f"nats runs on {', '.join(HOSTS[:3])}, but" in capsys.readouterr().err
+        assert run(["init", "--plan"]) == DIFFERS
+        assert "+ nats: {product: nats, group: bus" in capsys.readouterr().out
+        assert FILE.read_text() == self.text
+        assert run(["init"]) == 0
+        assert FILE.read_text().startswith(self.text)
+        assert [*nodes()] == ["orders", "nats"]
+        assert offline_fleet(RunOptions()).cluster_names[0] == "orders"
+
+    def test_an_ignored_product_is_neither_named_nor_added(
+        self, project: Environment, capsys: Capture
+    ) -> None:
+        project.add("nats", "nats", HOSTS[:3])
+        FILE.write_text(f"{self.text}ignore: [nats]\n")
+        warn_about_unlisted_clusters(RunOptions())
+        assert run(["init", "--plan"]) == 0
+        assert "nats" not in "".join(capsys.readouterr())
+
+    def test_a_renamed_group_and_unit_keep_the_name_and_the_edits(
+        self, project: Environment
+    ) -> None:
+        project.nodes.clear()
+        project.add("etcd", "etcd3", HOSTS[:3])
+        inventory(store_nodes=HOSTS[:3])
+        with pytest.raises(UsageError, match="refers to the group `kv`"):
+            nodes()
+        assert run(["init"]) == 0
+        assert FILE.read_text() == self.text.replace(": kv", ": store_nodes").replace(
+            "etcd.s", "etcd3.s"
+        )
+
+    def test_a_cluster_that_is_down_stays_until_its_group_is_removed(
+        self, project: Environment
+    ) -> None:
+        project.nodes.clear()
+        project.add("nats", "nats", HOSTS[3:])
+        inventory(kv=HOSTS[:3], bus=HOSTS[3:])
+        assert run(["init"]) == ExitCode.TASK_FAILED
+        assert [*nodes()] == ["orders", "nats"]
+        inventory(bus=HOSTS[3:])
+        assert run(["init"]) == 0
+        assert [*nodes()] == ["nats"]
+
+    def test_a_cluster_that_fails_its_test_keeps_its_entry(self, project: Environment) -> None:
+        project.nodes.clear()
+        project.add("etcd", "etcd3", HOSTS[:3])
+        project.broken.add("raft")
+        assert run(["init"]) == ExitCode.TASK_FAILED
+        assert FILE.read_text() == self.text
+
+    def test_add_lists_a_host_that_the_inventory_does_not_have(self, project: Environment) -> None:
+        project.add("etcd", "etcd", HOSTS[:4])
+        assert run(["init", "--add", f"ops@{HOSTS[3]}"]) == 0
+        assert nodes() == {"orders": HOSTS[:4]}
+        assert entries()["orders"]["nodes"] == {HOSTS[3]: {"ansible_user": "ops"}}
+        assert run(["init", "--plan"]) == 0
+
+    def test_another_environment_gets_its_own_file(self, project: Environment) -> None:
+        project.add("etcd", "etcd", HOSTS[3:])
+        Path("inventory/staging").write_text("\n".join(HOSTS[3:]))
+        assert run(["init", "-i", "inventory/staging"]) == 0
+        assert FILE.with_name(".raftfleet-staging.yml").exists()
+        assert nodes() == {"orders": HOSTS[:3]}
+
+
+class TestStandaloneInventory:
+    @pytest.fixture(autouse=True)
+    def _first(self, hosts: Environment) -> None:
+        hosts.add("etcd", "etcd", HOSTS[:3])
+        assert run(["init", *HOSTS[:3], "-u", "ops"]) == 0
+        self.text = hosts.path.read_text().replace(
+            "vars:\n", "vars:\n        max_outage: 9s  # RTO\n"
+        )
+        hosts.path.write_text(self.text)
+
+    def test_it_is_found_without_an_option(self, capsys: Capture) -> None:
+        assert nodes() == {"etcd": HOSTS[:3]}
+        assert run(["inventory", "--list"]) == 0
+        assert HOSTS[0] in capsys.readouterr().out
+        assert run(["init", "--plan"]) == 0
+
+    def test_it_gives_way_only_to_an_inventory_with_clusters(self) -> None:
+        Path("ansible.cfg").write_text("[defaults]\ninventory = ours\n")
+        Path("ours").write_text("web1")
+        assert nodes() == {"etcd": HOSTS[:3]}
+        Path("ours").write_text("[bus]\nweb1 raft_system=nats")
+        assert nodes() == {"bus": ["web1"]}
+
+    def test_an_ordinary_playbook_does_not_run_on_its_hosts(self, capsys: Capture) -> None:
+        capsys.readouterr()
+        Path("site.yml").write_text("- {hosts: all, tasks: []}")
+        assert run(["play", "--list-hosts", "site.yml"]) == 0
+        assert HOSTS[0] not in capsys.readouterr().out
+
+    def test_a_replaced_host_and_a_new_cluster_are_updated(self, hosts: Environment) -> None:
+        hosts.nodes.clear()
+        hosts.add("etcd", "etcd", HOSTS[1:4])
+        hosts.add("nats", "nats", HOSTS[1:4])
+        assert run(["init", *HOSTS[1:4], "--plan"]) == DIFFERS
+        assert run(["init", *HOSTS[1:4]]) == 0
+        assert nodes() == {"etcd": HOSTS[1:4], "nats": HOSTS[1:4]}
+        assert "max_outage: 9s  # RTO" in hosts.path.read_text()
+        assert (variable("nats", "ansible_user"), variable("nats", "max_outage")) == ("ops", None)
+        assert run(["init", "--plan"]) == 0
+
+    def test_a_file_of_the_user_is_neither_found_nor_overwritten(self, hosts: Environment) -> None:
+        hosts.path.write_text("all: {hosts: {web1: }}")
+        assert run(["init", *HOSTS[:3]]) == ExitCode.USAGE
+        assert not RunOptions().inventories
+        assert hosts.path.read_text() == "all: {hosts: {web1: }}"
+
+
+class TestFilesOfEarlierReleases:
+    """The files are those that release 1.5.0 wrote for etcd and Redis on the hosts srv-1 to srv-3."""
+
+    NAMES = ("srv-1", "srv-2", "srv-3")
+
+    @pytest.fixture(autouse=True)
+    def _hosts(self, project: Environment, monkeypatch: pytest.MonkeyPatch) -> None:
+        shutil.copy(EARLIER / "hosts", "inventory")
+        project.add("etcd", "etcd", self.NAMES)
+        project.add("redis", "redis-server", self.NAMES)
+        project.add("redis-sentinel", "redis-sentinel", self.NAMES)
+        monkeypatch.setattr("raftfleet.commands.init.environment.chosen_on", lambda _: ("", ()))
+
+    def use(self, name: str) -> Path:
+        return Path(shutil.copy(EARLIER / name, "inventory/raftfleet.yml"))
+
+    @pytest.mark.parametrize(
+        ("name", "clusters"),
+        [("single.yml", ["raft", "store"]), ("several.yml", ["etcd", "redis", "redis_sentinel"])],
+    )
+    def test_they_work_and_are_converted_with_their_names(
+        self, name: str, clusters: list[str], capsys: Capture
+    ) -> None:
+        old = self.use(name)
+        old.write_text(
+            old.read_text().replace("vars:\n", "vars:\n        max_outage: 9s  # RTO\n", 1)
+        )
+        assert [*nodes()] == clusters
+        assert not capsys.readouterr().err
+        assert (run(["init", "--plan"]), FILE.exists()) == (DIFFERS, False)
+        assert run(["init"]) == 0
+        assert [*nodes().items()][: len(clusters)] == [(c, [*self.NAMES]) for c in clusters]
+        assert "max_outage: 9s  # RTO" in FILE.read_text()
+        assert not [word for word in ("srv-", "ansible_user") if word in FILE.read_text()]
+        assert not old.exists()
+        assert list_clusters(RunOptions(inventories=[Path("inventory/hosts"), old]))
+        assert run(["init", "--plan"]) == 0
+
+    def test_a_replaced_host_is_not_contacted(self, project: Environment) -> None:
+        self.use("several.yml")
+        Path("inventory/hosts").write_text(
+            (EARLIER / "hosts").read_text().replace("srv-1", "srv-4")
+        )
+        with pytest.raises(UsageError, match=r"raftfleet\.yml lists srv-1, which"):
+            offline_fleet(RunOptions(cluster="etcd"))
+        project.nodes = {(h.replace("srv-1", "srv-4"), u): n for (h, u), n in project.nodes.items()}
+        assert run(["init"]) == 0
+        assert nodes()["etcd"] == ["srv-4", "srv-2", "srv-3"]
+
+    def test_a_dropped_limit_causes_a_warning_until_the_conversion(self, capsys: Capture) -> None:
+        self.use("several.yml")
+        Path("inventory/group_vars/etcd.yml").write_text("max_failover: 2s")
+        Path("inventory/group_vars/cache.yml").write_text("max_failover: 30s")
+        assert variable("redis", "max_failover") == "2s"
+        assert "`max_failover` of the inventory group `cache`" in capsys.readouterr().err
+        assert run(["init"]) == 0
+        assert [variable(name, "max_failover") for name in ("etcd", "redis")] == ["2s", "30s"]
+
+    def test_a_copied_address_causes_a_warning(self, capsys: Capture) -> None:
+        self.use("single.yml")
+        inventory(cache=[f"{name} ansible_host=127.0.0.{name[-1]}" for name in self.NAMES])
+        offline_fleet(RunOptions(cluster="store"))
+        assert "raftfleet.yml has another address for srv-1" in capsys.readouterr().err
