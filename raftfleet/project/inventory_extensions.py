@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.errors import UsageError
 from raftfleet.inventory.load import PROJECT_FILE_KEY, is_project_file, load_inventory
 from raftfleet.inventory.yaml_loader import load_yaml, read_text
+from raftfleet.util.messages import warn_once
 
 from .project_file import parse_project_file
 from .raftfleet_toml import default_inventories, project_settings
@@ -50,7 +51,7 @@ STANDALONE: Final = Path("hosts.yml")
 _NAME: Final = "raftfleet"
 _EXTENDS: Final = re.compile(r"^# Extends: (.*\S)", re.MULTILINE)
 _GENERATED: Final = re.compile(r"^#.* discovered by raftfleet init\b", re.MULTILINE)
-_PROJECT_KEY: Final = re.compile(rf"""^\W*{PROJECT_FILE_KEY}["']? *: *["']?\d""", re.MULTILINE)
+_PROJECT_KEY: Final = re.compile(rf"""^\W*{PROJECT_FILE_KEY}["']?\s*:\s*["']?\d""", re.MULTILINE)
 
 
 def found_inventories(ansible: AnsibleSettings) -> Sequence[Path]:
@@ -89,6 +90,12 @@ def with_extensions(inventories: Sequence[Path]) -> Sequence[Path]:
     # `-i DIRECTORY` includes the files in it, unless they are the inventories of several environments.
     inside = [p for p in sources if all({s, s.parent} & given for s in sources[p])]
     paths += found or (inside if len(inside) == 1 else [])
+    for path in () if found or inside else filter(has_project_format, sources):
+        if not all(source != Path() and source.exists() for source in sources[path]):
+            warn_once(
+                f"{path} is not used, because its key `inventory` names no existing inventory. "
+                "Set that key to the path of the inventory, relative to the file"
+            )
     return inventories if paths == [*inventories] else (*paths,)
 
 

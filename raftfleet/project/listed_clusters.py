@@ -207,7 +207,12 @@ class ListedClusters:
             variables["store_group"] = coordinator.group
         elif "store" in self.clusters:  # the default belongs to another cluster
             variables.setdefault("store_group", f"{entry.name}_store")
-        return variables | {"raft_system": entry.product, "raft_cluster": entry.name}
+        described = variables.get("raft_system")  # the inventory can hold the product's description
+        is_described = (
+            isinstance(described, dict) and described.get("name", "described") == entry.product
+        )
+        system = described if is_described else entry.product
+        return variables | {"raft_system": system, "raft_cluster": entry.name}
 
     def _own(self, cluster: ListedCluster) -> set[str]:
         """Return the inventory groups whose variables are meant for this cluster."""

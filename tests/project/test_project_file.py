@@ -125,6 +125,11 @@ def test_a_listed_host_that_left_the_inventory_is_no_node(
     assert ".raftfleet.yml lists gone" in capsys.readouterr().err
 
 
+def test_a_file_for_a_renamed_inventory_is_named(capsys: pytest.CaptureFixture[str]) -> None:
+    assert not offline_fleet(RunOptions(inventories=[Path("hosts").rename("production")])).clusters
+    assert ".raftfleet.yml is not used" in capsys.readouterr().err
+
+
 def test_a_missing_group_does_not_stop_another_cluster() -> None:
     clusters(etcd=ETCD, nats={"product": "nats", "group": "bus"})
     assert [*values("etcd", "raft_system")] == ["a", "b"]

@@ -46,8 +46,7 @@ def audit_hosts(
     missing = {running.name: tuple(_not_found(running.cluster)) for running in found.clusters}
     # The temporary file is next to the user's inventory, so that the same `group_vars` apply.
     with temporary_inventory(found.updated()[0], ".yml", file.path) as path:
-        options = replace(file.with_sources(path), cluster=None)
-        audits = audit_clusters(options, missing, finish=with_refused_drills)
+        audits = audit_clusters(file.with_sources(path), missing, finish=with_refused_drills)
     return audits, [*found.left_out, *found.advice]
 
 

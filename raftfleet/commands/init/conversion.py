@@ -34,7 +34,7 @@ _START: Final = re.compile(r"^all:.*\n((?: *(?:#.*)?\n)*)  children:.*\n", re.MU
 _GENERATED: Final = re.compile(
     r"^# (Extends: |(An e|E)xternally managed |  raftfleet |Omit --plan|The manual is|Other commands take|$).*\n"
     r"|^#\n"
-    r"|^ +# The coordinator that elects the leader\..*\n"
+    r"|^ +# (The coordinator that elects the leader\.|With these settings, a new leader ).*\n"
     r"|^ +# These values are read from the nodes.*\n( +# ( *[\w.-]+:| *- ).*\n)*",
     re.MULTILINE,
 )

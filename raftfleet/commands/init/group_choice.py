@@ -6,6 +6,7 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.project.listed_clusters import ancestors
+from raftfleet.systems import system_names
 from raftfleet.systems.described.description import prefix_of
 from raftfleet.util.record import Record
 
@@ -68,10 +69,12 @@ def choose_groups(inventory: Inventory, clusters: Sequence[Placement]) -> dict[s
             or all(affinity[rival, group] < _NAMED for rival in rivals)
         }
         served = next((c for c in clusters if c.name == cluster.serves), None)
+        unclaimed = [group for group in usable if group not in claimed]
         named = [group for group in usable if affinity[cluster.name, group] >= _NAMED]
         chosen[cluster.name] = (
             (chosen.get(served.name) if served and served.hosts == cluster.hosts else "")
-            or _exact(inventory, {g: usable[g] for g in usable if g not in claimed}, cluster)
+            or _exact(inventory, {g: usable[g] for g in unclaimed if not _is_product(g)}, cluster)
+            or _exact(inventory, {g: usable[g] for g in unclaimed}, cluster)
             or _exact(inventory, usable, cluster)
             or _union(usable, cluster)
             or _without_some({group: usable[group] for group in named}, cluster)
@@ -92,6 +95,11 @@ def _affinity(inventory: Inventory, group: str, cluster: Placement) -> int:
         variables.get("raft_system") == cluster.product,
     )
     return max((rating for rating, sign in enumerate(signs, 1) if sign), default=0)
+
+
+def _is_product(group: str) -> bool:
+    """Return whether a group is named after a product, whose cluster need not have been discovered."""
+    return any(_words(product)[-1] in _words(group) for product in system_names())
 
 
 def _words(name: str) -> list[str]:

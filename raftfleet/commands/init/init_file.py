@@ -9,7 +9,7 @@ import shutil
 from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
@@ -32,9 +32,18 @@ from .conversion import converted
 from .project_entries import heading
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from raftfleet.project.options import RunOptions
 
-__all__ = ["STDOUT", "InitFile", "find_file", "new_project_file", "replace_file"]
+__all__ = [
+    "STDOUT",
+    "InitFile",
+    "find_file",
+    "new_project_file",
+    "replace_file",
+    "without_selection",
+]
 
 STDOUT: Final = Path("-")
 
@@ -59,8 +68,13 @@ class InitFile(Record, frozen=True, kw_only=True):
     is_converted: bool = False
 
     def with_sources(self, *paths: Path) -> RunOptions:
-        """Return the options with these files added to the user's inventory."""
-        return dataclasses.replace(self.options, inventories=[*self.options.inventories, *paths])
+        """Return the options for all clusters, with these files added to the user's inventory."""
+        return dataclasses.replace(
+            self.options,
+            inventories=[*self.options.inventories, *paths],
+            cluster=None,
+            extra_vars=without_selection(self.options.extra_vars),
+        )
 
     def write(self, text: str) -> None:
         """Save the result, and delete the file of an earlier release that it replaces."""
@@ -108,11 +122,21 @@ def find_file(options: RunOptions, output: Path | None) -> InitFile:
     if is_converted := not has_project_format(existing):
         if not output and existing.name.startswith("raftfleet"):
             path = existing.with_name(f".{existing.name}")
-        old = dataclasses.replace(bare, inventories=[*bare.inventories, existing], cluster=None)
+        old = InitFile(path=existing, options=bare).with_sources(existing)
         text = converted(old, existing, text, heading(relative_sources(bare.inventories, path)))
     return InitFile(
         path=path, existing=existing, text=text, options=bare, is_converted=is_converted
     )
+
+
+def without_selection(extra_vars: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the `-e` variables without those that select or name one cluster for the discovery."""
+    return {
+        name: value
+        for name, value in extra_vars.items()
+        # A description in `raft_system` is the only definition of its product.
+        if name not in {"raft_system", "raft_cluster", "raft_group"} or isinstance(value, dict)
+    }
 
 
 def new_project_file(options: RunOptions, path: Path) -> InitFile:

@@ -85,7 +85,11 @@ def _placement(
     if entry and entry.group and not pattern:
         selected = {host.name for host in inventory.select(entry.group)}
         # A host without a running node stays selected, so that drills report the missing node.
-        if hosts <= selected | {*entry.hosts} and not inventory.unmatched(entry.group):
+        fits = hosts <= selected | {*entry.hosts} and not inventory.unmatched(entry.group)
+        # Another cluster can have settled since which of several equal groups is this one's.
+        parts = [inventory.groups.get(part) for part in entry.group.split(AND)]
+        is_undecided = len(parts) > 1 and all(part and {*part.hosts} == hosts for part in parts)
+        if fits and not is_undecided:
             pattern = entry.group
     return Placement(
         name=running.name,

@@ -55,7 +55,8 @@ def standalone_entries(
         if running.record:
             entries[group] = _updated(groups[group], running, hosts, link)
         else:
-            texts[group] = _new(running, group, hosts, {**login, **link})
+            product = {"raft_system": running.cluster.system.name}
+            texts[group] = _new(running, group, hosts, {**login, **product, **link})
             entries[group] = load_yaml(text=texts[group])[group]
     return names, entries, texts
 

@@ -29,6 +29,7 @@ from .command_line import (
 from .conflicts import warn_about_conflicts
 from .coordinator import STORE
 from .environment import name_clusters, without_coordinators
+from .init_file import without_selection
 from .naming import identify
 from .other_databases import other_databases
 from .project_entries import entry_text, project_entries
@@ -41,10 +42,8 @@ from .yaml_edit import changes, edited
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
-    from pathlib import Path
 
     from raftfleet.inventory import Inventory
-    from raftfleet.project.options import RunOptions
 
     from .init_file import InitFile
     from .naming import RunningCluster
@@ -160,7 +159,7 @@ def survey(file: InitFile, request: Request) -> Survey:
             replace(
                 entry,
                 cluster=with_command_line(
-                    options.extra_vars,
+                    without_selection(options.extra_vars),
                     given,
                     entry.cluster,
                     inventory,
@@ -171,7 +170,7 @@ def survey(file: InitFile, request: Request) -> Survey:
         ]
         declared = () if file.is_standalone else session.fleet.clusters
     clusters = identify(named, recorded, declared, uses_history=not request.for_audit)
-    clusters = _selected(clusters, options.cluster, inventory, can_rename=not declared)
+    clusters = _selected(clusters, options.cluster, inventory, can_rename=not (declared or request.for_audit))
     warn_about_conflicts(member for running in clusters for member in running.cluster.nodes)
     if file.is_standalone:
         keys, entries, blocks = standalone_entries(stored, clusters, {**request.login, **login})
@@ -212,20 +211,15 @@ def is_ignored(inventory: Inventory, ignored: Collection[str], host: Host, produ
 
 
 def _recorded(file: InitFile, document: Mapping[str, Any]) -> list[RecordedCluster]:
-    def options_with(path: Path) -> RunOptions:
-        options = dataclasses.replace(file.with_sources(path), cluster=None)
-        options.extra_vars = {k: v for k, v in options.extra_vars.items() if k != "raft_group"}
-        return options
-
     if file.existing is None:
         return []
     if file.is_standalone:
         groups = _section(document, ("all", "children"))
-        return read_standalone_clusters(options_with(file.existing), groups)
+        return read_standalone_clusters(file.with_sources(file.existing), groups)
     if not file.is_converted:
-        return read_project_clusters(options_with(file.existing))
+        return read_project_clusters(file.with_sources(file.existing))
     with temporary_inventory(file.text, ".yml", file.existing) as path:
-        return read_project_clusters(options_with(path))
+        return read_project_clusters(file.with_sources(path))
 
 
 def _destinations(recorded: Sequence[RecordedCluster], typed: Sequence[str]) -> list[str]:

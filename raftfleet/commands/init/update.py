@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -125,7 +124,7 @@ def _verify(
     file, checked, errors = found.file, {}, {}
     beside = file.existing or file.path
     with temporary_inventory(found.updated()[0], ".yml", beside) as path:
-        options = dataclasses.replace(file.with_sources(path), cluster=None)
+        options = file.with_sources(path)
         groups = {c.name: c.group for c in offline_fleet(options).clusters}
         for running in found.clusters:
             group = groups.setdefault(running.name, running.alias or found.keys[running.name])

@@ -134,11 +134,12 @@ def _apply(text: str, change: Change, document: Any, block: str | None) -> str:
     if len(entries) == len(change.path) - 1 and (is_empty or _is_block(value)):
         inner = f"{indent}  " if is_empty else " " * value.value[0][0].start_mark.column
         block = block or as_yaml({change.path[-1]: change.new})
+        if not is_empty:
+            end = _place(text, entries[-1], [*_at(document, change.path[:-1])], change.path[-1])
         return text[:end] + textwrap.indent(block, inner) + text[end:]
     if len(entries) == len(change.path) and change.new is _ABSENT:
         return text[:start] + text[end:]
-    for name in change.path[: len(entries)]:
-        document = document[name]
+    document = _at(document, change.path[: len(entries)])
     if (
         not is_empty
         and key.start_mark.line == value.end_mark.line
@@ -146,6 +147,19 @@ def _apply(text: str, change: Change, document: Any, block: str | None) -> str:
     ):
         return text[: value.start_mark.index] + _inline(document) + text[value.end_mark.index :]
     return text[:start] + textwrap.indent(as_yaml({key.value: document}), indent) + text[end:]
+
+
+def _at(document: Any, path: tuple[str, ...]) -> Any:
+    return _at(document[path[0]], path[1:]) if path else document
+
+
+def _place(text: str, parent: tuple[yaml.Node, yaml.Node], order: list[str], name: str) -> int:
+    """Return where to insert a key into a mapping: after the keys that precede it in ``order``."""
+    keys = [key for key, _ in parent[1].value]
+    before = [key for key in keys if key.value in order[: order.index(name)]]
+    if not before:
+        return text.index("\n", parent[0].start_mark.index) + 1
+    return _span(text, parent[0] if before[-1] is keys[-1] else before[-1])[1]
 
 
 def _span(text: str, key: yaml.Node) -> tuple[int, int]:

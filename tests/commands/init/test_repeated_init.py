@@ -94,6 +94,7 @@ class TestFirstInit:
             ({"first": HOSTS[:1], "rest": HOSTS[1:3], "web": HOSTS[3:]}, {"group": "first:rest"}),
             ({"etcd": HOSTS[:4]}, {"group": f"etcd:!{HOSTS[3]}"}),
             ({"db": HOSTS[:3], "eu": HOSTS[:3]}, {"group": "db:&eu"}),
+            ({"redis": HOSTS[:3], "kv": HOSTS[:3]}, {"group": "kv"}),
             ({"servers": HOSTS}, {"hosts": HOSTS[:3]}),
         ],
     )
