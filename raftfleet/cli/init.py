@@ -148,7 +148,7 @@ def _update(
     plan: bool = False,
 ) -> int:
     """Write or update the file for an existing inventory."""
-    from raftfleet.commands.init.survey import Request
+    from raftfleet.commands.init.discovery import Request
     from raftfleet.commands.init.update import update
     from raftfleet.util.suggestions import CONNECTION, PASSWORDS
 

@@ -14,8 +14,9 @@ from raftfleet.util.messages import warn
 
 from .cluster import check_one_cluster
 from .command_line import temporary_inventory
+from .discovery import Request
 from .init_file import InitFile, find_file, new_project_file
-from .survey import Request, survey
+from .survey import survey
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

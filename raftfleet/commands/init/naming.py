@@ -81,9 +81,8 @@ def identify(
     labels = Counter(_label(entry.cluster) for entry in found if not entry.used_by)
     names: dict[str, str] = {}
     for entry in found:
-        known: RecordedCluster | InventoryCluster | None = records.get(entry.name)
-        if known := known or own[entry.name]:
-            names[entry.name] = known.name
+        if known := [c.name for c in (records.get(entry.name), own[entry.name]) if c]:
+            names[entry.name] = known[0]
             continue
         label, proposed = _label(entry.cluster), entry.label
         if served := next((other for other in found if other.name in entry.used_by), None):

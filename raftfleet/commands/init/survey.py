@@ -1,72 +1,41 @@
-"""Discovers the clusters that run now, and computes the content of `init`'s file for them."""
+"""Computes the content of `init`'s file for the clusters that run now."""
 
 from __future__ import annotations
 
-import dataclasses
-from contextlib import ExitStack
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
 from raftfleet.errors import UsageError
-from raftfleet.inventory import Host
 from raftfleet.inventory.yaml_loader import load_yaml
 from raftfleet.project.clusters import DEFAULT_GROUP
 from raftfleet.project.project_file import parse_project_file
-from raftfleet.session.session import Session
-from raftfleet.transport import destination
 from raftfleet.util.record import Record
 
-from .cluster import find_clusters
 from .command_line import (
-    free_group,
-    hosts_to_search,
-    inventories_for,
     temporary_inventory,
-    with_command_line,
 )
 from .conflicts import warn_about_conflicts
 from .coordinator import STORE
-from .environment import name_clusters, without_coordinators
-from .init_file import without_selection
+from .discovery import discover
 from .naming import identify
-from .other_databases import other_databases
 from .project_entries import entry_text, project_entries
-from .proxies.search import with_endpoints
-from .recorded import read_project_clusters, read_standalone_clusters, stored_variables
-from .search import unreachable
+from .recorded import read_project_clusters, read_standalone_clusters
 from .standalone_entries import login_in, standalone_entries
-from .standard_client import with_standard_client
 from .yaml_edit import changes, edited
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from raftfleet.inventory import Inventory
 
+    from .discovery import Request
     from .init_file import InitFile
     from .naming import RunningCluster
     from .recorded import RecordedCluster
     from .yaml_edit import Change
 
-__all__ = ["Request", "Survey", "is_ignored", "survey"]
-
-
-class Request(Record, frozen=True, kw_only=True):
-    """What the command line asks a discovery to do.
-
-    Attributes:
-        names: Host patterns, or the SSH destinations for a standalone inventory.
-        added: The SSH destinations of `--add` for a project file.
-        login: The SSH settings of the command line.
-        for_audit: Whether to accept degraded clusters, and to skip what only drills need.
-    """
-
-    names: Sequence[str] = ()
-    added: Sequence[str] = ()
-    login: Mapping[str, Any] = {}
-    for_audit: bool = False
+__all__ = ["Survey", "survey"]
 
 
 class Survey(Record, frozen=True, kw_only=True):
@@ -112,80 +81,31 @@ class Survey(Record, frozen=True, kw_only=True):
 
 def survey(file: InitFile, request: Request) -> Survey:
     """Discover the clusters on the hosts, using what the file already has for them."""
-    options, document = (
-        file.options,
-        load_yaml(text=file.text, file=str(file.existing or file.path)),
-    )
+    document = load_yaml(text=file.text, file=str(file.existing or file.path))
     section = ("all", "children") if file.is_standalone else ("clusters",)
-    stored, recorded = _section(document, section), _recorded(file, document)
+    recorded, wanted = _recorded(file, document), file.options.cluster
     ignored = () if file.is_standalone else parse_project_file(file.path, document).ignored
-    login = login_in(recorded[0].written) if file.is_standalone and recorded else {}
-    with ExitStack() as stack:
-        sources = options.inventories
-        if file.is_standalone:
-            destinations = _destinations(recorded, request.names)
-            sources = stack.enter_context(inventories_for(options, destinations, file.path))
-            defaults = login_in(recorded[0].nodes[0].variables) if recorded else {}
-            options = dataclasses.replace(options, connection={**defaults, **options.connection})
-        session = stack.enter_context(
-            Session(dataclasses.replace(options, inventories=sources, cluster=None))
-        )
-        inventory, patterns = session.inventory, () if file.is_standalone else request.names
-        hosts, skipped = hosts_to_search(session, patterns, options.cluster)
-        hosts = _with_recorded_logins(hosts, recorded, request, inventory)
-        group = free_group(inventory, options)
-        found, left_out = find_clusters(
-            session,
-            hosts,
-            group,
-            skipped=skipped,
-            partial=request.for_audit,
-            stored=partial(stored_variables, recorded),
-            ignored=partial(is_ignored, inventory, ignored),
-        )
-        if file.is_standalone and found[0].silent and not request.for_audit:
-            raise unreachable(found[0].silent)
-        is_complete = not (left_out or any(host.variables.get("raft_system") for host in hosts))
-        notes = [*other_databases(found)] if is_complete and not request.for_audit else []
-        pairs = without_coordinators(found)
-        proposed, proxies = with_endpoints(
-            hosts, [cluster for cluster, _ in pairs], keeps_hosts=not file.is_standalone
-        )
-        if not request.for_audit:
-            proposed = [with_standard_client(cluster, group) for cluster in proposed]
-        named, advice = name_clusters(session, [*zip(proposed, (u for _, u in pairs), strict=True)])
-        given = {k: v for k, v in request.login.items() if k == "ansible_become"}
-        named = [
-            replace(
-                entry,
-                cluster=with_command_line(
-                    without_selection(options.extra_vars),
-                    given,
-                    entry.cluster,
-                    inventory,
-                    portable=not file.is_standalone,
-                ),
-            )
-            for entry in named
-        ]
-        declared = () if file.is_standalone else session.fleet.clusters
-    clusters = identify(named, recorded, declared, uses_history=not request.for_audit)
-    clusters = _selected(clusters, options.cluster, inventory, can_rename=not (declared or request.for_audit))
+    found = discover(file, request, recorded, ignored)
+    clusters = identify(
+        found.clusters, recorded, found.declared, uses_history=not request.for_audit
+    )
+    can_rename = not (found.declared or request.for_audit)
+    clusters = _selected(clusters, wanted, found.inventory, can_rename=can_rename)
     warn_about_conflicts(member for running in clusters for member in running.cluster.nodes)
     if file.is_standalone:
-        keys, entries, blocks = standalone_entries(stored, clusters, {**request.login, **login})
+        login = {**request.login, **(login_in(recorded[0].written) if recorded else {})}
+        keys, entries, blocks = standalone_entries(_section(document, section), clusters, login)
     else:
-        clusters = _with_choices(clusters, recorded, inventory, request, file)
-        entries = project_entries(inventory, clusters, recorded)
+        clusters = _with_choices(clusters, recorded, found.inventory, request, file)
+        entries = _without_declared(project_entries(found.inventory, clusters, recorded), clusters)
         keys = {running.name: running.name for running in clusters}
-        entries = _without_declared(entries, clusters)
         blocks = {c.name: entry_text(c, entries[c.name]) for c in clusters if c.name in entries}
     missing = [r for r in recorded if all(r is not running.record for running in clusters)]
-    searched = {host.name for host in hosts}
-    for record in () if options.cluster else missing:
+    left_out = [*found.left_out]
+    for record in () if wanted else missing:
         if not record.nodes:
             entries[record.name] = None
-        elif searched & {node.host for node in record.nodes}:
+        elif found.searched & {node.host for node in record.nodes}:
             left_out.append(
                 f"the cluster {record.name} of {file.path} was not found on its hosts, and stays in "
                 "the file. If it no longer exists, remove its entry or its inventory group"
@@ -198,16 +118,10 @@ def survey(file: InitFile, request: Request) -> Survey:
         keys=keys,
         entries=entries,
         blocks=blocks,
-        notes=(*proxies, *notes),
-        advice=(*advice,),
+        notes=(*found.notes,),
+        advice=(*found.advice,),
         left_out=(*left_out,),
     )
-
-
-def is_ignored(inventory: Inventory, ignored: Collection[str], host: Host, product: str) -> bool:
-    """Return whether the key `ignore` names a product, a host or one of the host's groups."""
-    groups = inventory.hosts[host.name].groups if host.name in inventory.hosts else ()
-    return not {product, host.name, *groups}.isdisjoint(ignored)
 
 
 def _recorded(file: InitFile, document: Mapping[str, Any]) -> list[RecordedCluster]:
@@ -220,57 +134,6 @@ def _recorded(file: InitFile, document: Mapping[str, Any]) -> list[RecordedClust
         return read_project_clusters(file.with_sources(file.existing))
     with temporary_inventory(file.text, ".yml", file.existing) as path:
         return read_project_clusters(file.with_sources(path))
-
-
-def _destinations(recorded: Sequence[RecordedCluster], typed: Sequence[str]) -> list[str]:
-    """Return the hosts to search for a standalone inventory. A node's name stands for its host."""
-    hosts = {node.name: node.host for cluster in recorded for node in cluster.nodes}
-    groups = {cluster.group: [node.host for node in cluster.nodes] for cluster in recorded}
-    groups["all"] = [*hosts.values()]
-    named = (groups.get(name) or [hosts.get(name, name)] for name in typed or ["all"])
-    return [*dict.fromkeys(host for names in named for host in names)]
-
-
-def _with_recorded_logins(
-    hosts: Sequence[Host],
-    recorded: Sequence[RecordedCluster],
-    request: Request,
-    inventory: Inventory,
-) -> list[Host]:
-    """Give hosts the SSH settings that the file has for them, and add those outside the inventory."""
-    known = {host.name: host for host in hosts}
-    coordinators = {cluster.entry.coordinator for cluster in recorded if cluster.entry}
-    for cluster in recorded:
-        is_searched = any(node.host in known for node in cluster.nodes)
-        for node in cluster.nodes:
-            login = {k: v for k, v in node.variables.items() if k.startswith("ansible_")}
-            if host := known.get(node.host):
-                if cluster.entry:
-                    login = {
-                        k: v for k, v in login.items() if k in {*cluster.written, *node.written}
-                    }
-                else:  # a typed USER@HOST:PORT overrides the file
-                    login |= host.own_variables
-                variables = {**host.variables, **login}
-                known[node.host] = dataclasses.replace(host, variables=variables)
-            elif (
-                cluster.entry
-                and is_searched
-                and cluster.name not in coordinators  # which is found through the cluster's nodes
-                and node.host not in inventory.hosts
-            ):
-                known[node.host] = Host(node.host, login)
-    return [*known.values(), *_added_hosts(known, request.added)]
-
-
-def _added_hosts(known: Mapping[str, Host], destinations: Sequence[str]) -> Iterator[Host]:
-    like = next(iter(known.values())).variables
-    addresses = {*known, *(host.variables.get("ansible_host") for host in known.values())}
-    for user, address, port in (destination(text, "") for text in destinations):
-        if address not in addresses:
-            login = {"ansible_user": user, "ansible_port": port and int(port)}
-            own = {name: value for name, value in login.items() if value}
-            yield Host(address, {**login_in(like), **own}, own_variables=own)
 
 
 def _selected(

@@ -14,8 +14,8 @@ from raftfleet.project.fleet import offline_fleet
 from raftfleet.session.session import Session
 from raftfleet.util.messages import warn
 
+from .discovery import is_ignored
 from .search import search
-from .survey import is_ignored
 
 if TYPE_CHECKING:
     from raftfleet.project.fleet import Fleet

@@ -24,9 +24,10 @@ if TYPE_CHECKING:
     from raftfleet.cluster import MissingPrivilege
     from raftfleet.systems import System
 
+    from .discovery import Request
     from .init_file import InitFile
     from .naming import RunningCluster
-    from .survey import Request, Survey
+    from .survey import Survey
 
 __all__ = ["UpdateResult", "update"]
 

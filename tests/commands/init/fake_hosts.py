@@ -35,6 +35,7 @@ class Environment:
         self.broken: set[str] = set()
         self.down: set[str] = set()
         self.added: dict[str, dict[str, Any]] = {}
+        self.passwords: dict[str, str] = {}
         self.verified: dict[str, bool] = {}
 
     def add(self, system: str, unit: str, hosts: Sequence[str], **settings: Any) -> None:
@@ -72,6 +73,10 @@ class Environment:
     def found_node(self, system: System, _: str, host: Host, name: str, *more: Any) -> FoundNode:
         process, transport, _ = more
         _, setup, reported = self.nodes[host.name, process.name]
+        if (secret := self.passwords.get(process.name)) != host.variables.get(
+            "etcd_password", secret
+        ) and secret:
+            reported = {}
         added = {"raft_system": system.name, **process.variables, **self.added.get(host.name, {})}
         (node,) = make_nodes(system, {name: {"ansible_host": host.name, **added, **setup}})
         return FoundNode(name, host, added, setup, node, transport, process.name, **reported)

@@ -134,6 +134,17 @@ class TestFirstInit:
         )
         assert run(["init", "--plan"]) == 0
 
+    def test_clusters_on_shared_hosts_are_found_with_their_own_passwords(
+        self, project: Environment
+    ) -> None:
+        project.passwords = {"orders": "first", "events": "second"}
+        for port, (name, password) in enumerate(project.passwords.items(), 2400):
+            project.add("etcd", name, HOSTS[:3], etcd_client_port=port)
+            Path(f"inventory/group_vars/{name}.yml").write_text(f"etcd_password: {password}")
+        inventory(orders=HOSTS[:3], events=HOSTS[:3])
+        assert run(["init"]) == 0
+        assert {name: variable(name, "etcd_password") for name in nodes()} == project.passwords
+
     def test_a_deleted_file_gets_the_name_from_the_history(
         self, project: Environment, monkeypatch: pytest.MonkeyPatch
     ) -> None:
@@ -229,6 +240,7 @@ class TestRepeatedInit:
         assert FILE.read_text() == self.text
 
     def test_add_lists_a_host_that_the_inventory_does_not_have(self, project: Environment) -> None:
+        assert run(["init", "--add", HOSTS[3]]) == ExitCode.TASK_FAILED
         project.add("etcd", "etcd", HOSTS[:4])
         assert run(["init", "--add", f"ops@{HOSTS[3]}"]) == 0
         assert nodes() == {"orders": HOSTS[:4]}
