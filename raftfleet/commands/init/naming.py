@@ -81,8 +81,9 @@ def identify(
     labels = Counter(_label(entry.cluster) for entry in found if not entry.used_by)
     names: dict[str, str] = {}
     for entry in found:
-        if known := [c.name for c in (records.get(entry.name), own[entry.name]) if c]:
-            names[entry.name] = known[0]
+        record, declaration = records.get(entry.name), own[entry.name]
+        if known := record.name if record else declaration and declaration.name:
+            names[entry.name] = known
             continue
         label, proposed = _label(entry.cluster), entry.label
         if served := next((other for other in found if other.name in entry.used_by), None):

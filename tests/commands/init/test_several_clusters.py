@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from typing import TYPE_CHECKING
 
 import pytest
@@ -42,6 +43,36 @@ def test_a_cluster_that_fails_its_check_is_left_out(
     staging.broken.add("redis")
     assert list(staging.init(code=2)) == ["etcd", "patroni", "patroni_dcs"]
     assert "redis is left out of the inventory: the password" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("words", [HOSTS[:3], ["-i", ",".join(HOSTS[:3])]])
+@pytest.mark.parametrize(
+    ("variables", "expected"),
+    [
+        ([], ["etcd", "patroni", "patroni_dcs", "redis", "redis_sentinel"]),
+        (["--cluster", "redis"], ["redis", "redis_sentinel"]),
+    ],
+)
+def test_an_audit_finds_the_same_clusters_and_writes_no_file(
+    staging: Environment,
+    monkeypatch: pytest.MonkeyPatch,
+    words: list[str],
+    variables: list[str],
+    expected: list[str],
+) -> None:
+    logins = {}
+
+    def audit_clusters(options: RunOptions, names: Sequence[str], **_: object) -> list[object]:
+        for name in names:
+            fleet = offline_fleet(dataclasses.replace(options, cluster=name))
+            assert fleet.system.name.startswith(name.replace("patroni_dcs", "etcd")[:4])
+            logins[name] = fleet.variables(fleet.hosts[HOSTS[0]])["ansible_user"]
+        return []
+
+    monkeypatch.setattr("raftfleet.commands.init.audit.audit_clusters", audit_clusters)
+    assert run(["audit", *words, *variables, "-u", "ops"]) == 0
+    assert logins == dict.fromkeys(expected, "ops")
+    assert not [*staging.path.parent.glob("*.yml")]
 
 
 def test_one_cluster_can_be_selected(staging: Environment) -> None:
