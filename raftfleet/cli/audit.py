@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -188,7 +189,10 @@ def _needs_discovery(shared: SharedOptions, hosts: Sequence[str], options: RunOp
             "no hosts were given",
             hint="name the cluster's hosts, as in `raftfleet audit db1 db2 db3`, or pass -i INVENTORY",
         )
-    return bool(hosts) or not ((fleet := offline_fleet(options)).clusters or fleet.hosts)
+    if hosts:
+        return True
+    fleet = offline_fleet(replace(options, cluster=None))
+    return not (fleet.clusters or fleet.hosts)
 
 
 def _write(

@@ -83,7 +83,7 @@ def parse_project_file(path: Path, document: Any) -> ProjectFile:
         hint = "if a later release of raftfleet wrote this file, upgrade raftfleet"
         raise top.wrong(PROJECT_FILE_KEY, f"the format version {FORMAT}", hint)
     top.allow((PROJECT_FILE_KEY, "inventory", "clusters", "ignore"))
-    bodies = top.mapping("clusters", "{etcd: {product: etcd, group: etcd}}")
+    bodies = top.mapping("clusters", "{NAME: {product: PRODUCT, group: GROUP}}")
     names = [*map(str, bodies)]
     return ProjectFile(
         path,
@@ -101,9 +101,9 @@ def cluster_entries(files: Sequence[ProjectFile]) -> list[ClusterEntry]:
 def _entry(name: object, body: Any, names: Sequence[str], mark: Mark | None) -> ClusterEntry:
     mark = mark_of(name) or mark
     entry = SettingsReader(body, f"the cluster `{name}`", _KEYS, mark, secret=True)
-    entry.need("product", hint="name the cluster's product, as in `product: etcd`")
+    entry.need("product", hint="name the cluster's product, as in the variable `raft_system`")
     if not ("hosts" in entry or "addresses" in entry):
-        entry.need("group", hint="name the inventory group of its hosts, as in `group: etcd`")
+        entry.need("group", hint="name the inventory group of its hosts, as in `group: db`")
     if coordinator := entry.string("coordinator"):
         entry.checked_word("coordinator", body["coordinator"], [n for n in names if n != name])
     nodes = entry.mapping("nodes", "{db1: {api_via: ssh}}")

@@ -46,11 +46,13 @@ def test_the_common_options_come_first(capsys: pytest.CaptureFixture[str]) -> No
     assert {"-i", "-e", "--plan", "--list"} <= {*options[:7]}
 
 
-def test_an_inventory_from_init_is_no_default_because_it_can_list_production(
+def test_only_an_inventory_from_init_is_a_default(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
     Path("hosts.yml").write_text(_HEADING + GROUP)
+    assert run(["inventory", "--list"]) == run(["audit", "--plan"]) == 0
+    Path("hosts.yml").write_text(f"all:\n  children:\n{GROUP}")
     assert run(["inventory", "--list"]) == run(["audit", "--plan"]) == 5
     assert "no inventory was given" in capsys.readouterr().err
 

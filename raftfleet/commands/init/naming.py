@@ -77,7 +77,7 @@ def identify(
     """
     records = pair_up({entry.name: entry.cluster for entry in found}, recorded)
     own = {entry.name: _declaration(entry.cluster, declared) for entry in found}
-    taken = {cluster.name for cluster in (*recorded, *filter(None, own.values()))}
+    taken = {record.name for record in recorded} | {c.name for c in own.values() if c}
     labels = Counter(_label(entry.cluster) for entry in found if not entry.used_by)
     names: dict[str, str] = {}
     for entry in found:
