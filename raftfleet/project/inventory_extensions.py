@@ -68,7 +68,9 @@ def found_inventories(ansible: AnsibleSettings) -> Sequence[Path]:
         has_nodes = any("raft_system" in host.variables for host in inventory.hosts.values())
         if not (has_nodes or inventory.project_files or "raft" in inventory.groups):
             if has_own_inventory(ansible):
-                warn_once(f"using {STANDALONE}, because the inventory of ansible.cfg has no cluster")
+                warn_once(
+                    f"using {STANDALONE}, because the inventory of ansible.cfg has no cluster"
+                )
             return (STANDALONE,)
     return configured
 

@@ -48,24 +48,24 @@ def compare(product, hosts=(), **status):
         if not system.description.member_list:
             system.status(access, timeout=1)
     cluster = Mock(system=system, nodes=nodes, access=lambda _: access)
-    return unlisted_members(cluster, {"n1": GroupStatus(role=Role.LEADER, **status)}, "add")
+    return unlisted_members(cluster, {"n1": GroupStatus(role=Role.LEADER, **status)}, "--add")
 
 
 @pytest.mark.parametrize("product", RESPONSES)
 def test_a_new_member_is_named_with_its_host(product):
     assert compare(product, LISTED).count == 0
     unlisted = compare(product, [*LISTED, NEW])
-    assert (unlisted.count, unlisted.advice) == (1, f"update the inventory with `add {NEW}`")
+    assert (unlisted.count, unlisted.advice) == (1, f"update the inventory with `--add {NEW}`")
 
 
 def test_an_unknown_address_can_belong_to_a_listed_node():
     assert compare("vault", [LISTED[0], NEW]).count == 0
     unlisted = compare("vault", [LISTED[0], NEW, "192.0.2.4"])
-    assert (unlisted.count, unlisted.advice) == (1, "update the inventory with `add HOST`")
+    assert (unlisted.count, unlisted.advice) == (1, "update the inventory with `--add HOST`")
 
 
 def test_text_from_a_node_does_not_become_part_of_the_command():
-    assert compare("vault", [*LISTED, "$(id)"]).advice.endswith("`add HOST`")
+    assert compare("vault", [*LISTED, "$(id)"]).advice.endswith("`--add HOST`")
 
 
 @pytest.mark.parametrize("product", ["kafka", "robustmq"])

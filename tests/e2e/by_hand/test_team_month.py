@@ -113,7 +113,7 @@ class Team:
         text = self.run("status", "--cluster", cluster, "--json")
         status, _ = json.JSONDecoder().raw_decode(text, text.index("{"))
         assert not status["unlisted_members"]
-        return [node["name"] for node in status["nodes"]]
+        return [*status["nodes"]]
 
     def clone(self, folder: Path) -> Fleet:
         """Commit the project, and return a fresh clone with the history from the CI's cache."""
