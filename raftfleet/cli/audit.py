@@ -69,7 +69,8 @@ def command(
     The audit only reads, so it can run in production. It takes no lock, writes no key, signals no
     process and leaves no file on the hosts. Rules that need a missing privilege are listed as
     unchecked. The output ends with a table of one line per finding. -v also lists the refused
-    drills, the rules that passed, and those that do not apply.
+    drills, the rules that passed, and those that do not apply. The last line says INCOMPLETE if a
+    node could not be read, or if more than a tenth of the rules could not be checked.
 
     With HOST, the clusters on those hosts are discovered as by `raftfleet init`, and no inventory is
     needed. Otherwise every cluster of the inventory is audited, or the one that --cluster selects.
@@ -98,12 +99,9 @@ def command(
         PROJECT,
     )
     audits, notes = _audits(shared, hosts, stored)
-    terminal = Terminal()
-    show_audits(terminal, audits, verbose=bool(shared.verbose))
+    show_audits(Terminal(), audits, verbose=bool(shared.verbose), omitted=notes)
     for audit in audits:
         exports.deliver_audit(audit)
-    for note in notes:
-        terminal.line(f"not audited: {note}", "yellow")
     _write(audits, files, {"json": audit_json, "junit": audit_junit, "markdown": audit_markdown})
     if wants_json():
         print_json(msgspec.Raw(audit_json(audits)))

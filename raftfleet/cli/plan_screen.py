@@ -55,7 +55,7 @@ def summary_lines(plans: Sequence[DryRun]) -> Iterator[str]:
     }
     for label, texts in rows.items():
         for number, text in enumerate(dict.fromkeys(filter(None, texts))):
-            yield from labelled("" if number else label, one_line(text))
+            yield from labelled("" if number else label, one_line(runnable(text, sys.argv)))
 
 
 def audit_lines(audit: Audit) -> Iterator[str]:

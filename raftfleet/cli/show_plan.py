@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from contextlib import ExitStack
 from functools import partial
 from typing import TYPE_CHECKING
@@ -13,6 +14,7 @@ from raftfleet.judge.report import Terminal
 from raftfleet.judge.report.audit import finding_line, unchecked_line
 from raftfleet.session import Session
 from raftfleet.util.redaction import one_line
+from raftfleet.util.suggestions import runnable
 
 from .drill_heading import run_title, show_heading
 from .json_option import print_json
@@ -54,7 +56,7 @@ def show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> 
 
 
 def _show_notes(notes: Sequence[str], *, wrap: bool) -> None:
-    for note in notes:
+    for note in (runnable(text, sys.argv) for text in notes):
         click.echo("\n".join(note_lines(note)) if wrap else note)
 
 

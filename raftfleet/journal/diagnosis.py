@@ -91,7 +91,7 @@ class Diagnosis(msgspec.Struct, frozen=True):
     @property
     def text(self) -> Reason:
         """The message and the hint."""
-        return joined([Reason(self.message.rstrip("."), *self.message.causes), self.hint], "; ")
+        return joined([self.message, self.hint], "; ")
 
 
 def summary_of(causes: Iterable[str]) -> str:

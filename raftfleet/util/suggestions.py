@@ -149,7 +149,8 @@ def _missing_options(name: str, arguments: str, argv: Sequence[str]) -> list[str
 
 def _options(argv: Sequence[str], names: Collection[str]) -> Iterator[tuple[str, ...]]:
     """Yield each of these options that a command line sets, with its value unless it is a flag."""
-    words = [*_separated(argv[: argv.index("--")] if "--" in argv else argv)]
+    own = argv[: argv.index("--")] if "--" in argv else argv
+    words = [*_separated(own[1:] if own and own[0] == "-c" else own)]  # as in `python -c`
     for name, value in zip(words, [*words[1:], ""], strict=False):
         if name in names and _FLAG.fullmatch(name):
             yield (name,)

@@ -25,7 +25,7 @@ def test_a_drill_restarts_a_node_with_variables_that_only_up_was_given(cluster: 
     try:
         output = cluster.run("drill", "b-rejoin", "-i", cluster.inventory)
         assert output.code == 0, output.text
-        warning = "n1, n2, n3 run with COLOUR blue, the inventory leaves it out: `raftfleet up` to apply it"
+        warning = "n1, n2, n3 run with COLOUR blue, the inventory leaves it out: `raftfleet up -i "
         assert warning in " ".join(output.text.split())
         (started,) = (e for e in events(cluster.runs / "latest") if e["event"] == "node.started")
         pid = started["incarnation"]["pid"]
@@ -43,7 +43,7 @@ def test_start_warns_if_the_inventory_differs_from_the_deployment(cluster: Fleet
     assert cluster.run("down", "-i", cluster.inventory).code == 0
     output = cluster.run("play", REPOSITORY / "playbooks/start.yml", "-i", cluster.inventory, *BLUE)
     assert output.code == 0, output.text
-    warning = "n1, n2, n3 run without COLOUR, the inventory says blue: `raftfleet up` to apply it"
+    warning = "n1, n2, n3 run without COLOUR, the inventory says blue: `raftfleet up -i "
     assert warning in " ".join(output.text.split())
 
 

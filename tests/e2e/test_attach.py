@@ -345,7 +345,7 @@ def test_a_host_that_would_kill_the_undo_at_logout_causes_a_warning(
     # make does not install this package, because it would replace the machine's init system.
     if not any(Path("/lib").glob("*/security/pam_systemd.so")):
         pytest.skip("needs the package libpam-systemd")
-    warning = "a fault on n2 stays until you run `raftfleet heal`"
+    warning = "a fault on n2 stays until you run `raftfleet heal -i "
     on(attached, "n2", LOGIND.format(settings=settings) + USE_PAM.format("yes"))
     try:
         for words in (("drill", "crash", "--plan"), ("validate", "--drill", "crash", "--no-audit")):

@@ -5,10 +5,14 @@ from __future__ import annotations
 import io
 import shlex
 import subprocess
+from types import SimpleNamespace
+from typing import Any, cast
 
+import click
 import pytest
 
-from raftfleet.cli import status
+from raftfleet.cli import init, status
+from raftfleet.cli.caller import Caller
 from raftfleet.journal import events as ev
 from raftfleet.judge.report.console import LiveConsole
 from raftfleet.judge.report.page import run_page
@@ -134,3 +138,12 @@ def test_a_live_warning_suggests_a_command_with_the_inventory() -> None:
     console(ev.RunStarted(run="run", argv=ARGV, versions={}, seed=0))
     console(ev.UndoIncomplete(text="run `raftfleet heal` later"))
     assert f"`raftfleet heal {SELECTED}`" in output.getvalue()
+
+
+def test_the_next_command_of_init_repeats_what_the_inventory_does_not_hold() -> None:
+    given = ("@secrets.yml", "nats_user=app", "nats_password=s3cret")
+    with click.Context(init.command, obj=Caller(argv=("init", "-u", "ops", "--vault-id", "a@b"))):
+        words = shell_words(
+            init._options_to_repeat(cast("Any", SimpleNamespace(extra_vars=given)), PASSWORDS)
+        )
+    assert " ".join(words) == '-e @secrets.yml -e nats_password="${NATS_PASSWORD:?}" --vault-id a@b'

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -17,6 +18,7 @@ from raftfleet.judge.report.text import aligned, wrapped
 from raftfleet.judge.verdict import Verdict
 from raftfleet.util.messages import say
 from raftfleet.util.redaction import one_line
+from raftfleet.util.suggestions import runnable
 
 from .baseline import REGRESSED
 from .outcomes import Outcome
@@ -69,7 +71,7 @@ STYLES: Final[dict[str, str]] = {
 def show_wrapped(terminal: Terminal, text: str, indent: int = 0, style: str = "") -> None:
     """Print a text wrapped to the width of the terminal, with its further lines indented more."""
     width = max(min(terminal.width, _WIDEST) - indent - 2, 20)
-    for number, line in enumerate(wrapped(one_line(text), width)):
+    for number, line in enumerate(wrapped(one_line(runnable(text, sys.argv)), width)):
         terminal.line(" " * (indent + 2 * bool(number)) + line, style)
 
 
@@ -194,7 +196,12 @@ class ProgressDisplay:
         if text.startswith(("warning: ", "hint: ", "note: ")):
             self._warnings.add((cluster, text))
         self._terminal.clear()
-        say(f"{cluster}: {text}" if cluster else text)
+        argv = (
+            [*sys.argv, "--cluster", cluster]
+            if cluster and "--cluster" not in sys.argv
+            else sys.argv
+        )
+        say(runnable(f"{cluster}: {text}" if cluster else text, argv))
 
     def audited(self, audit: Audit) -> None:
         """Print the findings that fail the validation, or the whole audit as JSON."""

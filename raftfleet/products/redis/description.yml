@@ -91,8 +91,8 @@ ways:
           `api_via: ssh`
         peers: >-
           lift the server's protected mode. If a firewall admits only trusted hosts, run `CONFIG SET protected-mode no` and
-          `CONFIG REWRITE` on its own host. Otherwise give the default user a password, after you have configured that password in
-          all clients, as `masterauth` on all servers, and as `auth-pass` on all Sentinels
+          `CONFIG REWRITE` on its own host. Otherwise give the default user a password. Plan an interruption for that, because all
+          clients need the password at the same time, as do all servers (`masterauth`) and all Sentinels (`auth-pass`)
       ^-ERR max number of clients: {cause: policy, hint: "close unused connections, or raise `maxclients`"}
       ^-NOPERM: "the user needs +info +config|get +get +set +del and ~raftfleet-*: ACL SETUSER"
   redis_long:                       # for responses that can arrive in parts; each query must end with PING

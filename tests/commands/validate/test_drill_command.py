@@ -1,0 +1,25 @@
+"""The command that repeats one drill of a validation works as it is printed."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, cast
+
+from raftfleet.commands.validate.suite import select_drills
+from raftfleet.commands.validate.validator import Request, Validator
+
+if TYPE_CHECKING:
+    import pytest
+
+
+def test_it_has_the_public_name_and_the_login_options(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sys.argv", ["raftfleet", "validate", "-u", "ops", "--vault-id", "a@b"])
+    validator = SimpleNamespace(
+        _options=SimpleNamespace(inventories=[Path("hosts.yml")], extra_vars={}, limits={}),
+        _request=Request(level="quick", extra_vars=("@secrets.yml",)),
+    )
+    drill = next(d for d in select_drills("quick", ()).drills if d.path.stem == "a-remove")
+    command = " ".join(Validator._drill_command(cast("Any", validator), "db", drill))
+    assert command.startswith("raftfleet drill stop-node --cluster db -i hosts.yml ")
+    assert command.endswith(" -e @secrets.yml -u ops --vault-id a@b")
