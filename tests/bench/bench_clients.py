@@ -91,10 +91,9 @@ def with_many_clients(folder: Path, rounds: int) -> bool:
         cluster.hosts.on(host.name, f"echo '{commands}' | ip -batch -")
         log, script = folder / "connections.log", Path(__file__).with_name("many_connections.py")
         arguments = map(str, (CONNECTIONS, first, ADDRESSES, *cluster.hosts.addresses.values()))
-        connected = "ss -H state established sport = :6379 | wc -l"
 
         def loaded_crash(*, follows: bool) -> Drill:
-            eventually(lambda: int(cluster.hosts.on(cluster.leader(), connected)) > CONNECTIONS)
+            eventually(lambda: log.read_text().endswith("connected\n"))
             return crash(cluster, follows=follows)
 
         with process_on(host, [sys.executable, "-P", script, *arguments], log, cluster.fleet):

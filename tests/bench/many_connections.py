@@ -44,6 +44,7 @@ def main(count: str, first: str, sources: str, *sentinels: str) -> None:
     addresses = [str(ip_address(first) + number) for number in range(int(sources))]
     sentinel = Sentinel([(address, 26379) for address in sentinels], socket_timeout=2)
     while True:
+        print("connecting", flush=True)  # noqa: T201
         with suppress(OSError, RedisError):
             use(sentinel.discover_master("mymaster"), addresses, int(count))
         time.sleep(0.2)
