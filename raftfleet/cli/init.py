@@ -313,7 +313,7 @@ def _show_endpoints(cluster: FoundCluster, *, written: bool, indent: str = "") -
         click.echo(endpoints_text(cluster, 0), nl=False)
     elif cluster.proposal.endpoints:
         click.echo(
-            f"{indent}to drill through these endpoints, uncomment `raft_endpoints` in the inventory"
+            f"{indent}to drill through these endpoints, uncomment `raft_endpoints` in the new file"
         )
 
 

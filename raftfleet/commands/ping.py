@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from raftfleet.inventory import Host
+    from raftfleet.project.fleet import Fleet
     from raftfleet.session.session import Session
     from raftfleet.transport import Transport
 
@@ -51,10 +52,7 @@ def ping_hosts(
     the other hosts is reported as unreachable.
     """
     session.fleet.require_usable(host.name for host in hosts)
-    named = {
-        host.name: dataclasses.replace(host, variables=session.fleet.variables(host))
-        for host in hosts
-    }
+    named = {host.name: _as_node(session.fleet, host) for host in hosts}
     connect_seconds: dict[str, float] = {}
 
     def connect(name: str) -> None:
@@ -83,6 +81,17 @@ def ping_hosts(
         if isinstance(result, RaftfleetError) and not isinstance(result, UnreachableError):
             raise result
         yield name, result
+
+
+def _as_node(fleet: Fleet, host: Host) -> Host:
+    """Return a host with evaluated variables, including those that the project file has for its node."""
+    groups = [
+        group for group, cluster in fleet.listed.clusters.items() if host.name in cluster.nodes
+    ]
+    if groups and host.name not in fleet.hosts:
+        fleet = fleet.of_group(groups[0])
+        host = fleet.hosts[host.name]
+    return dataclasses.replace(host, variables=fleet.variables(host))
 
 
 def _with_privileges(session: Session, host: Host, health: Health, transport: Transport) -> Health:

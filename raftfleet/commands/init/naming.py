@@ -154,8 +154,8 @@ def _nodes(cluster: FoundCluster, record: RecordedCluster | None) -> Iterator[No
         if record:  # the user can have switched it off by deleting it
             added.pop("raft_standard_client", None)
         yield NodeUpdate(name, host, written, added, member.outdated)
-    # Without a list of members, a node that does not run can be one that has failed.
-    if record and not any(member.voters for member in cluster.nodes):
+    # Some products report only running members, so a missing node has failed unless it was replaced.
+    if record and len(cluster.nodes) < len(record.nodes):
         for node in record.nodes:
             if node.name not in seen and node.host in cluster.searched:
                 yield NodeUpdate(node.name, node.host, node.written)

@@ -99,7 +99,8 @@ def survey(file: InitFile, request: Request) -> Survey:
         clusters = _with_choices(clusters, recorded, found.inventory, request, file)
         entries = _without_declared(project_entries(found.inventory, clusters, recorded), clusters)
         keys = {running.name: running.name for running in clusters}
-        blocks = {c.name: entry_text(c, entries[c.name]) for c in clusters if c.name in entries}
+        new = (running for running in clusters if running.name in entries and not running.record)
+        blocks = {running.name: entry_text(running, entries[running.name]) for running in new}
     missing = [r for r in recorded if all(r is not running.record for running in clusters)]
     left_out = [*found.left_out]
     for record in () if wanted else missing:

@@ -5,21 +5,24 @@ from __future__ import annotations
 import shutil
 import subprocess
 import sys
+import textwrap
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 import yaml
+from msgspec.structs import replace
 
 from raftfleet.cli import run
 from raftfleet.commands.init.unlisted import warn_about_unlisted_clusters
 from raftfleet.errors import ExitCode, UsageError
+from raftfleet.inventory.vault_format import encrypt
 from raftfleet.judge.history.identity import Identity
 from raftfleet.project.fleet import offline_fleet
 from raftfleet.session import RunOptions, list_clusters
 from raftfleet.util.messages import warn_once
 
-from .fake_hosts import HOSTS
+from .fake_hosts import HOSTS, chosen_on
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -120,6 +123,49 @@ class TestFirstInit:
             "redis_sentinel": "cache",
         }
         assert run(["init", "--plan"]) == 0
+
+    def test_a_dcs_outside_the_inventory_is_listed_by_its_addresses(
+        self, project: Environment, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr("raftfleet.commands.init.coordinator.chosen_on", chosen_on)
+        project.add("patroni", "patroni", HOSTS[3:])
+        project.add("etcd", "etcd", HOSTS[:3])
+        inventory(db=HOSTS[3:], **{"db:vars": ["ansible_user=ops"]})
+        assert run(["init"]) == 0
+        assert entries()["patroni_dcs"]["addresses"] == HOSTS[:3]
+        assert "ops" not in FILE.read_text()
+        assert variable("store", "ansible_user") == "ops"
+        assert run(["init", "--plan"]) == 0
+
+    def test_a_complete_inventory_needs_no_file(
+        self, project: Environment, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        def found_node(*arguments: Any) -> Any:
+            return replace(project.found_node(*arguments), added={})
+
+        monkeypatch.setattr("raftfleet.commands.init.cluster.found_node", found_node)
+        project.add("etcd", "etcd", HOSTS[:3])
+        inventory(kv=HOSTS[:3], **{"kv:vars": ["raft_system=etcd", "raft_service=etcd"]})
+        assert (run(["init"]), FILE.exists()) == (0, False)
+
+    def test_an_incomplete_declaration_keeps_its_name(self, project: Environment) -> None:
+        project.add("etcd", "etcd", HOSTS[:3])
+        inventory(kv=HOSTS[:3], **{"kv:vars": ["raft_system=etcd"]})
+        assert run(["init"]) == 0
+        assert nodes() == {"kv": HOSTS[:3]}
+        assert variable("kv", "raft_service") == "etcd.service"
+
+    def test_a_file_with_another_name_can_be_copied_into_a_directory(
+        self, project: Environment
+    ) -> None:
+        project.add("etcd", "etcd", HOSTS[:3])
+        inventory(raft=HOSTS[:3])
+        assert run(["init", "-o", "found.yml"]) == 0
+        assert run(["init", "-o", "found.yml", "--plan"]) == 0
+        shutil.copy("found.yml", "inventory")
+        for source in ("found.yml", "inventory"):
+            fleet = offline_fleet(RunOptions(inventories=[Path(source)]))
+            assert (fleet.cluster_names, len(fleet.clusters)) == (("etcd", "raft"), 1)
 
     def test_several_nodes_on_a_host_get_its_login(self, project: Environment) -> None:
         for unit in ("a", "b"):
@@ -295,6 +341,14 @@ class TestStandaloneInventory:
         assert (variable("nats", "ansible_user"), variable("nats", "max_outage")) == ("ops", None)
         assert run(["init", "--plan"]) == 0
 
+    def test_a_stopped_node_stays_until_it_is_left_out(self, hosts: Environment) -> None:
+        hosts.nodes.clear()
+        hosts.add("etcd", "etcd", HOSTS[:2])
+        run(["init"])
+        assert nodes() == {"etcd": HOSTS[:3]}
+        assert run(["init", *HOSTS[:2]]) == 0
+        assert nodes() == {"etcd": HOSTS[:2]}
+
     def test_a_file_of_the_user_is_neither_found_nor_overwritten(self, hosts: Environment) -> None:
         hosts.path.write_text("all: {hosts: {web1: }}")
         assert run(["init", *HOSTS[:3]]) == ExitCode.USAGE
@@ -339,6 +393,19 @@ class TestFilesOfEarlierReleases:
         assert not old.exists()
         assert list_clusters(RunOptions(inventories=[Path("inventory/hosts"), old]))
         assert run(["init", "--plan"]) == 0
+
+    def test_a_value_from_a_vault_stays_encrypted(self) -> None:
+        old = self.use("several.yml")
+        secret = textwrap.indent(encrypt(b"canary", b"password").decode().strip(), " " * 10)
+        old.write_text(
+            old.read_text().replace(
+                "vars:\n", f"vars:\n        etcd_password: !vault |\n{secret}\n", 1
+            )
+        )
+        Path("password").write_text("password")
+        assert run(["init", "--vault-password-file", "password"]) == 0
+        assert secret.split()[-1] in FILE.read_text()
+        assert "canary" not in FILE.read_text()
 
     def test_a_replaced_host_is_not_contacted(self, project: Environment) -> None:
         self.use("several.yml")
