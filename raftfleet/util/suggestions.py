@@ -83,6 +83,8 @@ def runnable(text: str, argv: Sequence[str], run: str = "") -> str:
             if given_options(argv, SELECTION[:-1]):
                 rest = rest.replace(_PLACEHOLDER, "")
             words = _missing_options(name, rest, argv)
+        elif name == "init" and text.startswith("` again", match.end()) and name in argv[:2]:
+            words = shell_words(argv[argv.index(name) + 1 :])
         else:
             words = [shlex.quote(run)] if run and name == "report" else []
             if name in _ON_RUNS and "/" not in run:

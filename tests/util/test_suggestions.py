@@ -147,3 +147,9 @@ def test_the_next_command_of_init_repeats_what_the_inventory_does_not_hold() -> 
             init._options_to_repeat(cast("Any", SimpleNamespace(extra_vars=given)), PASSWORDS)
         )
     assert " ".join(words) == '-e @secrets.yml -e nats_password="${NATS_PASSWORD:?}" --vault-id a@b'
+
+
+def test_init_is_repeated_with_its_hosts() -> None:
+    hint, argv = "run `raftfleet init` again", ("init", "-u", "ops", "db1", "db2")
+    assert runnable(hint, argv) == "run `raftfleet init -u ops db1 db2` again"
+    assert runnable(hint, ARGV) == hint

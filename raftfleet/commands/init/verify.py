@@ -20,6 +20,7 @@ from raftfleet.journal.values import Role
 from raftfleet.session.session import Session
 from raftfleet.systems.drivers import MissingLibraryError
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError
+from raftfleet.util.reasons import Cause
 from raftfleet.util.waiting import attempts
 
 from .prerequisites import missing_for_validation
@@ -67,7 +68,8 @@ def verify(options: RunOptions, *, writes: bool) -> str:
                 except MissingLibraryError as missing:  # not a fault of the inventory
                     warnings.append(f"warning: drills cannot start yet: {missing}")
         except RaftfleetError as failure:
-            hints = (failure.hint, _unread_config(control), *_also_missing(control, failure))
+            assumed = "" if Cause.UNSUPPORTED_RELEASE in failure.causes else _unread_config(control)
+            hints = (failure.hint, assumed, *_also_missing(control, failure))
             failure.hint = ". ".join(filter(None, hints)) or None
             raise
         summary = f"checked {checked} on {', '.join(control.cluster.names)}"
