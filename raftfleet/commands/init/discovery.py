@@ -13,7 +13,7 @@ from raftfleet.errors import TaskError
 from raftfleet.inventory import Host
 from raftfleet.session.session import Session
 from raftfleet.systems.described.description import prefix_of
-from raftfleet.transport import destination
+from raftfleet.transport import CONNECTION_VARIABLES, destination
 from raftfleet.util.record import Record
 
 from .cluster import find_clusters
@@ -231,7 +231,7 @@ def _with_recorded_logins(
     for cluster in recorded:
         is_searched = any(node.host in known for node in cluster.nodes)
         for node in cluster.nodes:
-            login = {k: v for k, v in node.variables.items() if k.startswith("ansible_")}
+            login = {k: v for k, v in node.variables.items() if k in CONNECTION_VARIABLES}
             if host := known.get(node.host):
                 if cluster.entry:
                     login = {

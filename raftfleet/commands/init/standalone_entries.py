@@ -27,8 +27,8 @@ __all__ = ["login_in", "standalone_entries"]
 
 
 def login_in(variables: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the SSH and sudo settings among some variables, without the address."""
-    return {k: v for k, v in variables.items() if k.startswith("ansible_") and k not in ADDRESSES}
+    """Return the SSH settings among some variables, without the address."""
+    return {k: v for k, v in variables.items() if k in CONNECTION_VARIABLES and k not in ADDRESSES}
 
 
 def standalone_entries(

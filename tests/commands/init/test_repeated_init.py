@@ -244,6 +244,21 @@ class TestRepeatedInit:
         assert [*nodes()] == ["orders", "nats"]
         assert offline_fleet(RunOptions()).cluster_names[0] == "orders"
 
+    def test_a_new_cluster_does_not_rely_on_the_sudo_setting_of_another(
+        self, project: Environment, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        FILE.write_text(f"{self.text}      ansible_become: true\n")
+        project.add("nats", "nats", HOSTS[:3])
+        inherited = {}
+
+        def found_node(system: Any, group: str, host: Any, *more: Any) -> Any:
+            inherited[system.name] = host.variables.get("ansible_become")
+            return project.found_node(system, group, host, *more)
+
+        monkeypatch.setattr("raftfleet.commands.init.cluster.found_node", found_node)
+        assert run(["init"]) == 0
+        assert inherited == {"etcd": True, "nats": None}
+
     def test_an_ignored_product_is_neither_named_nor_added(
         self, project: Environment, capsys: Capture
     ) -> None:
