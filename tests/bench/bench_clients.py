@@ -1,11 +1,11 @@
 """Measure what it costs to follow the application's clients, against drills with `raft_clients: false`.
 
-    python -m tests.bench.bench_clients [--rounds 3] [none] [many]
+    python -m tests.bench.bench_clients [--rounds 3] [none] [many] [sampler]
 
 `none` runs `crash` on etcd without other clients, and compares the durations. `many` runs it on Redis,
 whose master has 10,000 connections from 200 addresses. A host's CPU time includes all its processes,
 so the difference also has the cost of raftfleet's queries to Redis. The two settings take turns on one
-cluster, and the figures are medians.
+cluster, and the figures are medians. `sampler` runs only the hosts' process beside as many connections.
 """
 
 # ruff: noqa: T201
@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import argparse
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
@@ -21,6 +22,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from raftfleet import sandbox
+from tests.e2e.conftest import REPOSITORY
 from tests.e2e.libraries.applications import cluster_with_client_hosts, process_on
 from tests.products.waiting import eventually
 
@@ -113,11 +115,21 @@ def with_many_clients(folder: Path, rounds: int) -> bool:
     return max(added) <= MOST_PERCENT and on - off <= MOST_KILOBYTES and lines <= MOST_LINES
 
 
+def sampler_alone(_: Path, rounds: int) -> bool:
+    script = Path(__file__).with_name("socket_sampler.py")
+    sampler = REPOSITORY / "raftfleet/cluster/on_host/client_sockets.py"
+    arguments = map(str, (sampler, CONNECTIONS, ADDRESSES, 20 * rounds))
+    output = subprocess.check_output(["unshare", "--net", sys.executable, "-P", script, *arguments])
+    percent, period = map(float, output.split())
+    print(f"sampler: {percent:.1f}% of a core (at most {MOST_PERCENT:g}), every {period:.1f} s")
+    return percent <= MOST_PERCENT
+
+
 def main() -> int:
     """Run the benchmark. Return 1 if a target is missed."""
-    parts = {"none": without_clients, "many": with_many_clients}
+    parts = {"none": without_clients, "many": with_many_clients, "sampler": sampler_alone}
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("parts", nargs="*", metavar="none|many")
+    parser.add_argument("parts", nargs="*", metavar="none|many|sampler")
     parser.add_argument("--rounds", type=int, default=3)
     options, met = parser.parse_args(), []
     for name in options.parts or parts:
