@@ -171,7 +171,8 @@ class Census:
         for address, activities in self.watcher.activities().items():
             if address in controllers:
                 # An audit can connect from the controller too, but only once.
-                times = [t for a in activities.values() for s in a.spans for t in s if t >= began]
+                spans = [s for a in activities.values() for s in a.spans if s.last >= began]
+                times = [max(t, began) for span in spans for t in (span.first, span.last)]
                 if self._controller_is_ours or not times or max(times) - min(times) < _REPEATED:
                     continue
             if address not in own:

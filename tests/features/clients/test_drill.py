@@ -116,7 +116,11 @@ class World:
             now = self.story.let(TICK).now
             for node, sockets in self.watcher.nodes.items():
                 clients = (self.readers | self.writers) if node in self.story.up else {}
-                peers = {address: [1, 1, now] for address in clients if node in clients[address]()}
+                peers = {
+                    address: [1, 1, now - 0.001]
+                    for address in clients
+                    if node in clients[address]()
+                }
                 self.rejected[node] += len(peers.keys() & self.writers) * (node != self.leader)
                 sample = {"since": now - TICK, "now": now, "listens": True, "peers": peers}
                 sockets.receive(b"sample " + json.dumps(sample).encode(), now)
@@ -154,6 +158,17 @@ def test_a_drill_without_other_clients_waits_for_nothing_and_sends_no_query(worl
     world.writers[NODE_HOST] = lambda: ["n1", "n2", "n3"]
     drill = world.crash(lambda: world.writers.update({CONTROLLER: lambda: ["n1", "n2", "n3"]}))
     assert (outcomes(drill), severities(drill), world.waited, world.queries) == ({}, [], 0, 0)
+
+
+def test_an_application_on_the_controller_can_fail_the_drill(world: World) -> None:
+    world.writers[CONTROLLER] = lambda: ["n1"]
+    assert outcomes(world.crash()) == {f"{CONTROLLER} (controller)": "rejected"}
+
+
+def test_a_single_request_from_the_controller_is_raftfleets_own(world: World) -> None:
+    until = world.story.now + 0.6
+    world.readers[CONTROLLER] = lambda: ["n1"] * (world.story.now < until)
+    assert (outcomes(world.crash()), world.waited) == ({}, 0)
 
 
 def test_a_sentinel_is_no_client(world: World) -> None:
