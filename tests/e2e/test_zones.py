@@ -81,12 +81,11 @@ def test_a_zone_with_two_of_three_sentinels_is_refused(zoned: Fleet) -> None:
     assert not read_journal(zoned.runs / "latest").of(FaultAcrossClusters)
 
 
-@only_in_soak
 def test_a_cluster_and_its_sentinels_are_never_drilled_at_the_same_time(zoned: Fleet) -> None:
     def drill(name: str, cluster: str, *tasks: dict) -> tuple:
         declared = {"id": name, "expects": ["converges"]}
         play = {
-            "hosts": "{{ raft_group }}",
+            "hosts": "{{ raft_group | default('raft') }}",
             "gather_facts": False,
             "drill": declared,
             "tasks": [*tasks],
@@ -116,7 +115,13 @@ def test_a_cluster_and_its_sentinels_are_never_drilled_at_the_same_time(zoned: F
 
 
 def test_serve_monitors_and_drills_both_clusters(zoned: Fleet) -> None:
-    drills = [{"drill": "stop-node", "every": "10s", "cluster": ["raft", "store"]}]
+    tasks = [{"raft_stop": {"node": "follower"}}, {"raft_start": {"node": "down"}}]
+    play = {"hosts": "{{ raft_group | default('raft') }}", "gather_facts": False, "tasks": tasks}
+    zoned.write(
+        "restart.yml",
+        yaml.safe_dump([play | {"drill": {"id": "restart", "expects": ["converges"]}}]),
+    )
+    drills = [{"drill": "restart.yml", "every": "10s", "cluster": ["raft", "store"]}]
     config = zoned.write("serve.yml", yaml.safe_dump({"audit_every": False, "drills": drills}))
     with serving(zoned, "--config", config) as daemon:
         wait_until(lambda: daemon.log().count('msg="drill ended"') >= 2)
@@ -131,6 +136,7 @@ def test_serve_monitors_and_drills_both_clusters(zoned: Fleet) -> None:
         assert daemon.end() in {0, 130}
 
 
+@only_in_soak
 def test_the_hosts_restore_both_clusters_if_the_controller_is_killed(zoned: Fleet) -> None:
     tasks = [
         {"raft_partition": {"node": "zone a"}},
