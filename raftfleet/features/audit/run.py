@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from raftfleet.audit.rules import RuleSet
     from raftfleet.cluster import Control
     from raftfleet.drills.plan.dry_run import DryRun
-    from raftfleet.journal.audit import AcceptedFinding, Audit, AuditFinding
+    from raftfleet.journal.audit import AcceptedFinding, Audit, AuditFinding, ClusterFacts
     from raftfleet.journal.events import Event
     from raftfleet.playbook import Playbook
     from raftfleet.session.feature_run import RunContext
@@ -89,10 +89,7 @@ class AuditRun(FeatureRun):
             audit = self._audit(control, "", lambda rule: rule.name in also or refusing(rule))
             findings = self._not_ignored(audit)
             self._events += _suspected(audit, defects)
-            self._events += (
-                ProxyFound(name=e["name"], addresses=(*e["addresses"],), port=e["port"])
-                for e in audit.facts.shared.values.get("proxy_endpoints", ())
-            )
+            self._events += _proxies(audit.facts)
             self._events += (
                 FaultsPermitted(rule=f.rule, items=f.items)
                 for f in audit.findings
@@ -163,9 +160,17 @@ class AuditRun(FeatureRun):
             control.cluster.predict_stops(self._stops)
         self._persistent.clear()
         events, self._events = self._events, []
+        if not drill.run_kind.controls_faults and is_audit_enabled(self.run.fleet):
+            events += self._find_proxies(control)
         for event in events if drill.leaves != "down" else ():
             self.run.recorder.record(event)
         return watcher
+
+    def _find_proxies(self, control: Control) -> list[ProxyFound]:
+        """Return the cluster's proxies for an observation, which has no `admit`."""
+        target = self._target(control, "")
+        rules = self.run.audit_rules(control.system).only(lambda r: r.name == "proxy-misses-node")
+        return _proxies(collect(target, rules)) if target.proxy_hosts() else []
 
     def _diagnose(self, control: Control, node: str, operation: str) -> Diagnosis:
         rules = self.run.audit_rules(control.system)
@@ -267,6 +272,13 @@ class AuditRun(FeatureRun):
                 self._persistent |= transient  # a suite of refused drills waits only once
                 return audit
             pause(_RECOVERY_PERIOD, clock, self.run.signals.stop)
+
+
+def _proxies(facts: ClusterFacts) -> list[ProxyFound]:
+    return [
+        ProxyFound(name=entry["name"], addresses=(*entry["addresses"],), port=entry["port"])
+        for entry in facts.shared.values.get("proxy_endpoints", ())
+    ]
 
 
 def _suspected(audit: Audit, defects: Collection[Defect]) -> Iterator[DefectSuspected]:

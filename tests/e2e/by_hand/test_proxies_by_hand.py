@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.audit.helpers import findings_of, run_audit
 from tests.e2e.conftest import only_in_soak
 from tests.products.etcd.cluster import start_etcd
 from tests.requirements import need
@@ -85,6 +86,13 @@ def test_proxies_on_a_host_without_a_node(tmp_path: Path) -> None:
         assert f"endpoint app: {virtual}:5000, a virtual address for HAProxy" in output.text
         text = hosts.fleet.inventory.read_text()
         assert "pw-of-pooler" not in text + output.text
+        audit = run_audit(hosts.fleet, "-i", hosts.fleet.inventory)
+        assert "proxy-misses-node" in audit.passed
+        assert hosts.addresses["n4"] in findings_of(audit)["proxy-keeps-sessions"].items[0]
+        assert "pw-of-pooler" not in str(audit)
+        hosts.fleet.run("observe", "-i", hosts.fleet.inventory, "--", "true")
+        untested = f"the endpoint {virtual}:6432 of PgBouncer"
+        assert untested in hosts.fleet.run("report", "--details").unwrapped
         block = re.search(r" +# raft_endpoints:\n( +#  .*\n)+", text)[0]
         uncommented = text.replace(block, block.replace("# ", ""))
         inventory = yaml.safe_load(uncommented)

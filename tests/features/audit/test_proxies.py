@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+from unittest.mock import MagicMock
+
 import pytest
 
+from raftfleet.features.audit import run
 from raftfleet.features.audit.events import ProxyFound
 from raftfleet.features.endpoints.events import EndpointDescribed
+from raftfleet.journal.run_kinds import DRILL, OBSERVATION
 from raftfleet.testing.journal import Story
+from tests.audit.helpers import cluster_facts
+from tests.features.audit.test_admission import Admission
 from tests.features.endpoints.test_checks import rows
 
 NAME = "192.0.2.8:5000 of HAProxy on lb1"
@@ -44,3 +50,15 @@ def test_a_tested_proxy_is_not_named(address: str) -> None:
 )
 def test_any_other_proxy_is_named(address: str) -> None:
     assert is_named(address)
+
+
+@pytest.mark.parametrize(("kind", "is_recorded"), [(OBSERVATION, True), (DRILL, False)])
+def test_an_observation_looks_for_proxies_when_it_begins(monkeypatch, kind, is_recorded) -> None:
+    admission = Admission(monkeypatch, "Synced")
+    entry = {"name": NAME, "addresses": ["192.0.2.8"], "port": 5000}
+    facts = cluster_facts("galera", {}, proxy_endpoints=[entry])
+    monkeypatch.setattr(run, "collect", lambda *_: facts)
+    monkeypatch.setattr(run, "proxy_hosts", lambda *_: ["lb1"])
+    admission.feature.join(admission.control, MagicMock(run_kind=kind))
+    calls = admission.feature.run.recorder.record.call_args_list
+    assert [call.args[0].name for call in calls] == [NAME] * is_recorded
