@@ -70,8 +70,7 @@ def project_entries(
         ):
             warn(
                 f"the inventory groups {pattern.replace(AND, ' and ')} have the same hosts, so it is "
-                f"unknown which of them belongs to {running.name}. Set its `group` to one of them, or "
-                "pass that group to `raftfleet init`"
+                f"unknown which of them belongs to {running.name}. Set its `group` in the project file to one of them"
             )
         entries[running.name] = _entry(inventory, running, pattern, clusters)
     return entries

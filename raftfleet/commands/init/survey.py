@@ -68,7 +68,7 @@ class Survey(Record, frozen=True, kw_only=True):
         new = {**old, **{key: entry for key, entry in self.entries.items() if key not in keys}}
         new = {key: entry for key, entry in new.items() if entry or key not in self.entries}
         if not self.file.is_standalone:
-            new = {key: _with_valid_link(entry, new) for key, entry in new.items()}
+            new = {key: self._with_valid_link(key, new) for key in new}
         blocks = {
             (*self.section, key): text
             for key, text in self.blocks.items()
@@ -77,6 +77,20 @@ class Survey(Record, frozen=True, kw_only=True):
         document = _with_section(self.document, self.section, new)
         text = edited(self.file.text, document, blocks, str(self.file.path))
         return text, [*changes(old, new)]
+
+    def _with_valid_link(self, name: str, entries: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Return an entry without a coordinator that is left out, and with its addresses instead."""
+        entry = entries[name]
+        if entry.get("coordinator", name) in entries:
+            return dict(entry)
+        addresses = {
+            key: value
+            for running in self.clusters
+            for key, value in running.nodes[0].added.items()
+            if running.name == name and key == running.cluster.system.watchers_in
+        }
+        entry = {key: value for key, value in entry.items() if key != "coordinator"}
+        return entry | ({"vars": {**entry.get("vars", {}), **addresses}} if addresses else {})
 
 
 def survey(file: InitFile, request: Request) -> Survey:
@@ -212,10 +226,6 @@ def _without_declared(
     links = {running.name: running.coordinator for running in clusters if running.coordinator}
     needed = {name for pair in links.items() if not {*pair} <= complete for name in pair}
     return {name: entry for name, entry in entries.items() if name not in complete - needed}
-
-
-def _with_valid_link(entry: Mapping[str, Any], entries: Collection[str]) -> Mapping[str, Any]:
-    return {k: v for k, v in entry.items() if k != "coordinator" or v in entries}
 
 
 def _section(document: Any, keys: Sequence[str]) -> Mapping[str, Any]:

@@ -85,13 +85,13 @@ def update(file: InitFile, request: Request) -> UpdateResult:
         for running in found.clusters
         if running.name in errors
     }
-    if len(main) == 1:  # its coordinator is optional
+    if len(main) == 1:  # a new coordinator is optional
         error, first = errors.get(main[0].name), main[0].name
         notes = [f"warning: {reason}" for name, reason in reasons.items() if name != first]
         if error:
             error.hint = "\n".join(filter(None, (error.hint, *notes, *found.advice, TRY_AGAIN)))
             raise error
-        reasons = {}
+        reasons = {c.name: reasons[c.name] for c in found.clusters if c.record and c.name in errors}
     if not usable:
         raise TaskError(
             "\n".join([*found.left_out, *reasons.values(), *found.advice]), hint=TRY_AGAIN

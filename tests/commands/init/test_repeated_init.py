@@ -137,6 +137,19 @@ class TestFirstInit:
         assert variable("store", "ansible_user") == "ops"
         assert run(["init", "--plan"]) == 0
 
+    @pytest.mark.parametrize("is_left_out", [False, True])
+    def test_addresses_of_sentinels_are_stored_only_if_these_are_left_out(
+        self, project: Environment, is_left_out: bool
+    ) -> None:
+        project.add("redis", "redis", HOSTS[3:])
+        project.add("redis-sentinel", "sentinel", HOSTS[:3])
+        project.added = {host: {"redis_sentinels": HOSTS[:3]} for host in HOSTS[3:]}
+        project.broken = {"store"} if is_left_out else set()
+        inventory(redis=HOSTS[3:], sentinels=HOSTS[:3])
+        assert run(["init"]) == 0
+        assert (HOSTS[0] in FILE.read_text()) == is_left_out
+        assert variable("redis", "redis_sentinels") == HOSTS[:3]
+
     def test_a_complete_inventory_needs_no_file(
         self, project: Environment, monkeypatch: pytest.MonkeyPatch
     ) -> None:
