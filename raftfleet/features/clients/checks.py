@@ -45,7 +45,7 @@ def _judge(drill: DrillFacts) -> Iterator[Finding]:
         yield Finding(CHECK, Severity.WARNING, text, stated=True, hint=hint)
     for rejection in result.unattributed[:_MOST_WARNINGS]:
         source = rejection.address or "another client"
-        text = f"{rejection.node} keeps rejecting requests of {source} after the recovery: {rejection.text}"
+        text = f"{rejection.node} repeatedly rejected requests of {source} after the recovery: {rejection.text}"
         hint = f"find out which application sends them to {rejection.node}, and whether it works"
         yield Finding(CHECK, Severity.WARNING, text, stated=True, hint=hint)
 

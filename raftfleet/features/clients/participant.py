@@ -32,7 +32,9 @@ if TYPE_CHECKING:
 __all__ = ["DrillClients"]
 
 GRACE: Final = 10.0
-"""The seconds that a client is given to reappear, and to go without a rejection."""
+"""The seconds that a client is given to reappear, or to send its first rejected request."""
+_QUIET: Final = 20.0
+"""A client that has not been rejected for this many seconds no longer counts as trying."""
 _LONGEST_GRACE: Final = 30.0
 _POLL: Final = 0.1
 _READING: Final = 1.0
@@ -140,6 +142,7 @@ class DrillClients(Participant):
                 if self._found.detects_rejections:
                     self._check_rejections()
             self._recorder.record(self._summary())
+            self._control.waits.raise_if_interrupted()  # a shortened wait proves nothing
         self._census.watcher.cancel()
 
     def _await_silent_clients(self) -> None:
@@ -184,8 +187,8 @@ class DrillClients(Participant):
             )
 
         if window := self._window(counter):
-            with self._recorder.waiting("other clients to be accepted", timeout + GRACE) as wait:
-                for attempt in attempts(timeout + GRACE, _READING, self._clock, self._stop):
+            with self._recorder.waiting("other clients to be accepted", timeout + _QUIET) as wait:
+                for attempt in attempts(timeout + _QUIET, _READING, self._clock, self._stop):
                     if attempt == 1:
                         continue
                     counter.read(nodes)
@@ -194,7 +197,7 @@ class DrillClients(Participant):
                         listed = parallel_dict(self._census.sessions, rejecting)
                         commands.add(listed, {*before, *self._census.late()})
                     last, now = self._last_blamed(checked()), self._clock.monotonic()
-                    if last >= since + timeout or now >= max(since + window, last + GRACE):
+                    if last >= since + timeout or now >= max(since + window, last + _QUIET):
                         break
                 wait.met = True  # the check decides
         self._recorder.record(checked())

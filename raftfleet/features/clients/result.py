@@ -28,6 +28,8 @@ __all__ = ["CHECK", "ApplicationClients", "Lockout"]
 CHECK: Final = "clients-recover"
 _SUBJECT: Final = "the application's own clients"
 _OWNER: Final = Owner("the application", "application")
+_AFTER_REJECTION: Final = 2.0
+"""A response within this many seconds of the last counted rejection can still be an error."""
 _KEEPS_TRYING: Final = 3
 """The readings with new rejections that show that a client keeps trying."""
 
@@ -94,7 +96,7 @@ class ApplicationClients(FeatureResult, frozen=True):
                 (found,),
                 tuple(ClientFate(c, Outcome.UNKNOWN, reason=reason) for c in found.clients),
             )
-        lockouts, unattributed = _attributed(found, checked) if checked else ((), ())
+        lockouts, unattributed = _attributed(found, followed, checked) if checked else ((), ())
         timeline = Timeline(drill, found, followed, checked)
         rejected = {
             client.address: ClientFate(
@@ -157,7 +159,7 @@ class ApplicationClients(FeatureResult, frozen=True):
 
 
 def _attributed(
-    found: ClientsFound, checked: RejectionsChecked
+    found: ClientsFound, followed: ClientsFollowed, checked: RejectionsChecked
 ) -> tuple[tuple[Lockout, ...], tuple[Rejection, ...]]:
     """Return the lockouts, and the other repeated rejections that began with the fault."""
     lockouts, others = [], []
@@ -169,9 +171,22 @@ def _attributed(
         is_lasting &= rejection.readings >= _KEEPS_TRYING
         if lockout.clients and (is_lasting or lockout.is_accepted):
             lockouts.append(lockout)
-        elif not lockout.clients and rejection.readings > 1:
+        elif lockout.clients and rejection.readings > 1:
+            if not all(_has_recovered(client, lockout, followed) for client in lockout.clients):
+                others.append(rejection)  # it has given up, or retries rarely
+        elif rejection.readings > 1:
             is_demoted = rejection.node == found.leader != checked.leader
             is_demoted &= not is_everywhere(rejection, checked)
             if rejection.is_new if rejection.kind == ACCESS else is_demoted:
                 others.append(rejection)
     return tuple(lockouts), tuple(others)
+
+
+def _has_recovered(client: Client, lockout: Lockout, followed: ClientsFollowed) -> bool:
+    """Return whether a node that accepts writes responded to a client after its last rejection."""
+    return any(
+        span.last > lockout.rejection.last + _AFTER_REJECTION
+        for node, spans in followed.spans.get(client.address, {}).items()
+        if lockout.checked.leader in {"", node}
+        for span in spans
+    )

@@ -201,6 +201,13 @@ def test_a_writer_that_moves_before_the_recovery_timeout_passes(world: World) ->
     assert drill.features[ApplicationClients].outage.lo > 70
 
 
+def test_a_writer_that_gives_up_after_its_rejections_is_a_warning(world: World) -> None:
+    ends_at = world.story.now + 45
+    world.writers[APP] = lambda: ["n1"] * (world.story.now < ends_at)
+    drill = world.crash()
+    assert (outcomes(drill), severities(drill)) == ({"app1": "unknown"}, [Severity.WARNING])
+
+
 def test_a_pinned_reader_is_a_warning(world: World) -> None:
     world.readers[APP] = lambda: ["n1"]
     drill = world.crash()
