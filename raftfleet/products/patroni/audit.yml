@@ -312,7 +312,7 @@ facts:
     needs: *superuser
     ask: {sql: {file: scripts/access.sql}}
     value: json
-  leader_access: {once: true, value: "access if leader else undef('no node is the primary')"}
+  leader_access: {once: true, applies: leader, value: access}
   clients:
     about: The addresses, roles and databases of the primary's sessions, and the roles with their groups and their kind of password.
     once: true
@@ -330,7 +330,7 @@ facts:
     on_leader: true
   narrower_access:
     about: The entries of the primary's pg_hba.conf that admit a remote login which this node can refuse.
-    applies: running and promotable
+    applies: &is_candidate running and promotable and leader_access is not none
     function: patroni.narrower_access
     if_unknown: {postgresql: {}}
   brief_sessions:
@@ -341,7 +341,7 @@ facts:
     ask: {sql: {file: scripts/new_sessions.sql}}
     value: json
   locked_out_clients:
-    applies: running and promotable
+    applies: *is_candidate
     function: patroni.locked_out_clients
     if_unknown: {postgresql: {}, brief_sessions: []}
 
