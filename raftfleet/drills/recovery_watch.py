@@ -14,6 +14,7 @@ from raftfleet.domain.log_wording import (
     is_exit_notice,
     is_notable_error,
     names_root_cause,
+    reports_lost_connection,
 )
 from raftfleet.domain.node_recovery import node_recovery
 from raftfleet.journal.progress import NodeErrorSeen
@@ -40,6 +41,8 @@ _JOIN: Final = 2.0
 """A read from an unreachable host does not delay the verdict. It records nothing afterwards."""
 _STALLED: Final = 6.0
 """The seconds without progress after which errors that a healthy recovery also logs are reported."""
+_EARLIER: Final = 30.0
+"""An error that a peer also logged within these seconds before a return is unrelated to it."""
 _FATAL_FOR: Final = 10.0
 _FATAL_COUNT: Final = 3
 _MOST: Final = 3
@@ -81,8 +84,7 @@ class RecoveryWatch:
                 errors = cluster.recent_log(node, since)
                 now = cluster.clock.monotonic()
                 self._due[node] = now + min(max(_PERIOD, _REST * (now - began)), _LONGEST_REST)
-                if broken.missing().get(node) == since:
-                    self._judge(node, since, errors)
+                self._judge(node, since, errors)
 
     def _judge(self, node: str, since: float, lines: Sequence[LogTally]) -> None:
         cluster, recovery = self._cluster, node_recovery(self._cluster.system.name)
@@ -95,23 +97,45 @@ class RecoveryWatch:
         if idle >= _STALLED and not self._shown[node, since, True]:
             others = sorted(filter(_is_error, lines), key=_rank_of_other_error, reverse=True)
             self._show(node, since, others[:1], is_probable_cause=False)
+            if not self._shown[node, since, False]:
+                self._show(node, since, self._errors_of_peer(node, since), is_probable_cause=False)
         for each in fatal:
             first, last = each.spells[0].first, each.spells[-1].last
             is_repeated = each.count >= _FATAL_COUNT and last - first >= _FATAL_FOR
-            if is_repeated and now - last < _FATAL_FOR <= idle:
+            is_current = cluster.broken_nodes.missing().get(node) == since
+            if is_repeated and is_current and now - last < _FATAL_FOR <= idle:
                 reason = f"it has logged the same fatal error {each.count} times"
                 cluster.broken_nodes.give_up(node, reason)
+
+    def _errors_of_peer(self, node: str, since: float) -> list[LogTally]:
+        """Return an error that another node has repeated since then, such as a rejected handshake."""
+        state = self._cluster.recorder.cluster_state
+        peers = [name for name in state.live() if name != node]
+        if state.faults or not peers:
+            return []
+        peer = max(peers, key=lambda name: bool(state.leads(name)))
+        return [
+            lines
+            for lines in self._cluster.recent_log(peer, since - _EARLIER)
+            if lines.count >= _FATAL_COUNT and lines.spells[0].first > since and not lines.rule
+            if lines.examples and _is_error(lines) and not reports_lost_connection(lines.quotation)
+        ][:1]
 
     def _show(
         self, node: str, since: float, errors: Sequence[LogTally], *, is_probable_cause: bool
     ) -> None:
         shown = self._shown[node, since, is_probable_cause]
+        if not errors or self._cluster.broken_nodes.missing().get(node) != since:
+            return  # the node has come back, or the drill has ended, during the read
         for error in errors:
             if error.template not in shown and len(shown) < _MOST:
                 shown.add(error.template)
                 self._cluster.recorder.record(
                     NodeErrorSeen(
-                        node=node, message=error.quotation, is_probable_cause=is_probable_cause
+                        node=node,
+                        message=error.quotation,
+                        is_probable_cause=is_probable_cause,
+                        peer=error.node if error.node != node else "",
                     )
                 )
 

@@ -67,12 +67,14 @@ class RecoveryProgressed(Event, frozen=True, kw_only=True, tag="cluster.recovery
 class NodeErrorSeen(Event, frozen=True, kw_only=True, tag="node.error_seen"):
     """A node that is not back from a start or a fault has logged an error.
 
-    Without ``is_probable_cause``, a healthy recovery can log the same error.
+    Without ``is_probable_cause``, a healthy recovery can log the same error. If ``peer`` is set, that
+    node has logged it instead.
     """
 
     node: str
     message: str
     is_probable_cause: bool = False
+    peer: str = ""
 
 
 class NodeGivenUp(Event, frozen=True, kw_only=True, tag="node.given_up"):

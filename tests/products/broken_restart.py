@@ -40,7 +40,7 @@ BREAKAGES = {
     "galera": Breakage(
         "/etc/mysql/my.cnf",
         r"printf '[mysqld]\nwsrep_cluster_name = other\n' >>$f",
-        "invalid group|failed to open gcomm",
+        "handshake failed",
     ),
     "kafka": Breakage(
         "/etc/kafka/server.properties",
@@ -140,7 +140,7 @@ def _reaction(cluster: ProductCluster, lines: list[tuple[float, str]], cause: st
     logged = [
         burst.first
         for tally in journal.of(ev.LogTally)
-        if tally.node == start.node and re.search(cause, tally.quotation)
+        if re.search(cause, tally.quotation)
         for burst in tally.spells
         if burst.first >= start.t
     ]

@@ -402,7 +402,8 @@ class ClusterLines:
             self._terminal.progress_line(text)
 
     def _logged(self, event: NodeErrorSeen) -> None:
-        text = f"  {event.node} is not back yet, and has logged: {one_line(event.message)}"
+        source = f"{event.peer} has" if event.peer else "has"
+        text = f"  {event.node} is not back yet, and {source} logged: {one_line(event.message)}"
         self._line(text, "red" if event.is_probable_cause else "yellow")
 
     def _given_up(self, event: NodeGivenUp) -> None:

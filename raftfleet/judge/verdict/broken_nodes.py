@@ -59,7 +59,7 @@ def broken_nodes(window: DrillFacts) -> tuple[BrokenNode, ...]:
         actions = [e.t for e in window.of(ev.NodeStopIntent) if e.node == node]
         actions += [e.t for e in window.of(ev.FaultIntent) if node in e.targets]
         since = max(actions, default=window.start)
-        logged = [e for e in errors if e.node == node and e.t > since]
+        logged = [e for e in errors if e.node == node and e.t > since and not e.peer]
         has_failed = any(e.node == node and e.t > since for e in given_up)
         was_started = any(e.node == node and e.t > since for e in window.of(ev.NodeStarted))
         has_failed |= node in down and (was_started or bool(logged))

@@ -35,6 +35,7 @@ class Restart(BusyCluster):
         self._tracking.__enter__()
         self.recorder.record(ev.DrillStarted(drill="crash", expects=()))
         self.recorder.record(ev.NodeStartIntent(node="n3"))
+        self.logging, self.logs_from = "n3", self.clock.monotonic()
         self._watch, self.reads = RecoveryWatch(self), 0
         self._poll()
 
@@ -44,7 +45,8 @@ class Restart(BusyCluster):
 
     def recent_log(self, node, since):
         self.reads += 1
-        times = range(int(since) + 1, int(self.clock.monotonic()) + 1, 2) if self._error else ()
+        first, now = int(max(since, self.logs_from)) + 1, int(self.clock.monotonic())
+        times = range(first, now + 1, 2) if self._error and node == self.logging else ()
         return [*tally(node, [Line(t, "ERROR", "", self._error) for t in times], (), ())]
 
     def of(self, kind):
@@ -140,6 +142,15 @@ def test_other_errors_are_shown_once_and_leave_a_stalled_node_its_whole_timeout(
     assert cluster.waits.agreement() is None
     assert [event.message for event in cluster.of(NodeErrorSeen)] == [error]
     assert not cluster.of(NodeGivenUp)
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+def test_a_new_error_of_the_leader_is_shown_if_the_node_itself_logs_none(is_new):
+    cluster = Restart(hung, "handshake failed, my group: 'shop', peer group: 'other'")
+    cluster.logging = "n1"
+    cluster.logs_from -= 0 if is_new else 10
+    cluster.waits.agreement()
+    assert [(e.node, e.peer) for e in cluster.of(NodeErrorSeen)] == [("n3", "n1")] * is_new
 
 
 def test_the_log_of_a_node_that_is_back_quickly_is_not_read():
