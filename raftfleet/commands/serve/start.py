@@ -241,7 +241,11 @@ class _Server:
     # --- the clusters --------------------------------------------------------------------------
 
     def _served(self, name: str, session: Session, files: Configuration) -> ServedCluster:
-        return ServedCluster(name, session, files, lambda: self._self_metrics.active is not None)
+        cluster = ServedCluster(name, session, files, lambda: self._self_metrics.active is not None)
+        previous = self._clusters.get(name)
+        if previous and previous.suspension.cluster == cluster.suspension.cluster:
+            cluster.suspension = previous.suspension  # which may not have been able to store itself
+        return cluster
 
     def _discovered(self, files: Configuration) -> dict[str, ServedCluster]:
         """Return the clusters of a configuration. One whose discovery failed stays as it was."""

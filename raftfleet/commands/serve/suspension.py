@@ -29,8 +29,6 @@ if TYPE_CHECKING:
 __all__ = ["Served", "Suspension", "reason_to_suspend"]
 
 _log = logging.getLogger(__name__)
-_unsaved: dict[Path, str] = {}
-"""The suspensions that could not be stored. They outlast the objects, which a discovery replaces."""
 
 
 def reason_to_suspend(
@@ -68,7 +66,8 @@ class Suspension:
     """The suspension of a cluster's scheduled drills, stored in a file that survives a restart."""
 
     def __init__(self, directory: Path, cluster: str) -> None:
-        self._cluster, self._path = cluster, directory / f"{quote(cluster, safe='')}.suspended"
+        self.cluster, self._path = cluster, directory / f"{quote(cluster, safe='')}.suspended"
+        self._unsaved = ""
 
     @property
     def reason(self) -> str:
@@ -76,7 +75,7 @@ class Suspension:
         try:
             return self._path.read_text("utf-8", "replace").strip() or f"{self._path} exists"
         except (FileNotFoundError, NotADirectoryError):
-            return _unsaved.get(self._path, "")
+            return self._unsaved
         except OSError as error:
             return f"cannot read {self._path}: {error.strerror}"
 
@@ -86,7 +85,7 @@ class Suspension:
             make_directory(self._path.parent)
             write_file(self._path, f"{redact(reason)}\n".encode(), durable=True)
         except (OSError, RaftfleetError) as error:
-            _unsaved[self._path] = reason
+            self._unsaved = reason
             _log.error(
                 "cannot store the suspension, so a restart would resume drills",
                 extra={"error": str(error)},
@@ -99,13 +98,12 @@ class Suspension:
             hint = "repair the cluster, then send SIGHUP (systemctl reload) to resume drills"
             _log.error(
                 "scheduled drills suspended",
-                extra={"why": reason, "hint": hint, "cluster": self._cluster},
+                extra={"why": reason, "hint": hint, "cluster": self.cluster},
             )
 
     def lift(self) -> None:
         """Allow drills again."""
-        reason = self.reason
-        _unsaved.pop(self._path, None)
+        reason, self._unsaved = self.reason, ""
         try:
             if self.reason:
                 self._path.unlink()
