@@ -12,12 +12,13 @@ import yaml
 from raftfleet.audit import load_rules
 from raftfleet.commands.serve.serve_yml import read_settings
 from raftfleet.drills.declaration import parse_declaration
-from raftfleet.inventory import load_inventory
+from raftfleet.inventory import load_inventory, load_yaml
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.products.robustmq.server_keys import checked, server_keys
 from raftfleet.project.accepted_failures import parse_acceptances
 from raftfleet.project.audit_settings import parse_accepted_findings
 from raftfleet.project.host_variables import OVERRIDE
+from raftfleet.project.project_file import cluster_entries, parse_project_file
 from raftfleet.project.shipped_drills import drills
 from raftfleet.session.playbooks import check_syntax
 from raftfleet.systems import Node, system_named
@@ -132,7 +133,7 @@ EXAMPLES = [
     for system in ("etcd", "robustmq")
     for example in commented(REPOSITORY / f"roles/{system}/defaults/main.yml")
 ]
-VARIABLES = ("ansible_", "etcd_", "raft_", "robustmq_")
+VARIABLES = ("ansible_", "api_", "etcd_", "raft_", "robustmq_")
 
 
 def variables_work(variables: dict[str, Any]) -> None:
@@ -164,7 +165,7 @@ def audit_example_works(text: str, directory: Path) -> None:
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: example.where)
-def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:
+def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:  # noqa: C901 - one branch for each kind
     """If a new kind of example fails here, add a branch that validates it."""
     path = tmp_path / "example.yml"
     path.write_text(example.text)
@@ -188,6 +189,10 @@ def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:
             (REPOSITORY / "raftfleet/products/redis/description.yml").read_text()
         )
         assert getattr(read_description(redis | shown, "redis"), *shown)
+    elif isinstance(shown, dict) and shown.keys() == {"drills"}:
+        assert read_settings(path).schedules
+    elif isinstance(shown, dict) and "raftfleet" in shown:
+        assert cluster_entries([parse_project_file(path, load_yaml(path))])
     elif example.where.startswith("docs/guides/audit.md"):
         audit_example_works(example.text, tmp_path)
     elif isinstance(shown, dict):
@@ -212,7 +217,8 @@ def test_the_schedules_that_serve_yml_shows_can_be_read(tmp_path: Path) -> None:
     path.write_text(
         re.sub(r"^#(?=  )", "", text.replace("drills: []", "drills:"), flags=re.MULTILINE)
     )
-    assert [schedule.name for schedule in read_settings(path).schedules] == ["b-rejoin", "leaders"]
+    names = [schedule.name for schedule in read_settings(path).schedules]
+    assert names == ["b-rejoin", "orders.leaders", "etcd.leaders"]
 
 
 @pytest.mark.parametrize(

@@ -38,6 +38,7 @@ __all__ = [
     "process_start",
     "raise_open_file_limit",
     "release_memory",
+    "unpin_thread",
     "use_one_malloc_arena",
 ]
 
@@ -199,6 +200,12 @@ def pin_thread_to_one_cpu() -> None:
     with suppress(AttributeError, OSError):
         allowed = sorted(os.sched_getaffinity(0))
         os.sched_setaffinity(0, {allowed[os.getpid() % len(allowed)]})
+
+
+def unpin_thread() -> None:
+    """Give the calling thread the CPUs of the process. A new thread inherits its creator's pin."""
+    with suppress(AttributeError, OSError):
+        os.sched_setaffinity(0, os.sched_getaffinity(os.getpid()))
 
 
 def release_memory() -> None:

@@ -11,11 +11,12 @@ import queue
 import threading
 from collections import deque
 from concurrent.futures import Executor, Future, wait
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
 
 from raftfleet.util.background import with_supervisor
+from raftfleet.util.portability import unpin_thread
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -167,8 +168,7 @@ def _new_thread() -> _Inbox:
 
 
 def _serve(inbox: _Inbox) -> None:
-    with suppress(AttributeError, OSError):  # a status poller, which is pinned, can be its creator
-        os.sched_setaffinity(0, os.sched_getaffinity(os.getpid()))
+    unpin_thread()
     while True:
         try:
             work = inbox.get(timeout=_IDLE_SECONDS)

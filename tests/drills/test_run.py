@@ -169,7 +169,9 @@ class Scene:
 
     undoes_faults = True
     upgrades = SimpleNamespace(abandon=lambda: None)
-    other_clusters = SimpleNamespace(restore_coordinators=lambda: None, restore=lambda: None)
+    other_clusters = SimpleNamespace(
+        restore_coordinators=lambda: None, restore=lambda: None, lock_dependents=lambda: None
+    )
     host_faults = SimpleNamespace(
         nodes_with=lambda _: (), undo=lambda *_: (), record_undone_by_hosts=lambda: None
     )

@@ -76,10 +76,10 @@ ways:
       invalid token:
         cause: login
         missing: not vault_token
-        hint: &token >-
+        hint: &token_hint >-
           {{ 'check that `vault_token` is a valid token' if vault_token else 'set `vault_token` to a token' }} that can write to
           {{ vault_test_path }}/ and read sys/storage/raft/configuration
-      permission denied: {missing: not vault_token, hint: *token}
+      permission denied: {missing: not vault_token, hint: *token_hint}
 
 member_list:
   ask: {api: {path: /v1/sys/storage/raft/configuration, headers: {X-Vault-Token: "{{ vault_token }}"}}}

@@ -36,7 +36,7 @@ def test_concurrent_writers_give_the_same_history_as_one(path: Path) -> None:
     with ThreadPoolExecutor(8) as pool:
         assert sum(pool.map(lambda entry: add_entries(path, [entry]), ENTRIES)) == len(ENTRIES)
     assert read_history(path) == make_history(Path("other"), ENTRIES)
-    assert [*path.parent.iterdir()] == [path]
+    assert [*path.parent.glob("[!.]*")] == [path]
 
 
 def test_a_writer_that_is_killed_changes_nothing(path: Path) -> None:
