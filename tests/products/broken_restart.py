@@ -105,7 +105,7 @@ def crash_with_broken_restart(
     script = f"f={breakage.path}\n{breakage.command}\n"
     cluster.hosts.put(host, "/etc/break.sh", script)
     unit = "[Service]\nExecStartPre=+/bin/sh /etc/break.sh\n"
-    cluster.hosts.put(host, _DROP_IN.format(unit=cluster.UNIT), unit)
+    cluster.hosts.put(host, _DROP_IN.format(unit=getattr(cluster, "UNIT", cluster.SYSTEM)), unit)
     cluster.hosts.on(host, "systemctl daemon-reload")
 
     command = [sys.executable, "-P", "-m", "raftfleet", "drill", "crash", "-i", "hosts.yml"]

@@ -67,6 +67,9 @@ def broken_nodes(window: DrillFacts) -> tuple[BrokenNode, ...]:
             continue
         error = next((e.message for e in sorted(logged, key=lambda e: not e.is_probable_cause)), "")
         action = _known_defect(window, node, recovery) or _action(node, error, is_sure=has_failed)
+        of_peers = [e for e in errors if e.node == node and e.t > since and e.peer]
+        if of_peers and not error:
+            action += f". Meanwhile {of_peers[0].peer} logged: {of_peers[0].message.rstrip('.')}"
         # A rebuild discards a copy of the data, so all other nodes have to be healthy.
         is_safe = absent == {node} and serves_without(state, node, window.end)
         rebuild = _REBUILD + recovery.rebuild if is_safe and recovery.rebuild else ""

@@ -55,6 +55,15 @@ def test_the_verdict_gives_the_repair_and_no_other_advice(edit, verdict, monkeyp
     assert "again" not in text
 
 
+def test_the_error_of_a_peer_is_quoted_if_the_node_has_logged_none():
+    def of_peer(event):
+        return (
+            replace(event, peer="n2", message="no") if isinstance(event, NodeErrorSeen) else event
+        )
+
+    assert "restart that node. Meanwhile n2 logged: no. Only if" in screen(edited(of_peer))
+
+
 def test_a_node_that_was_still_advancing_is_not_broken():
     def advancing(event):
         if not isinstance(event, NodeGivenUp):
