@@ -55,10 +55,19 @@ class ThreadPool(Executor):
         future: Future[T] = Future()
         with _lock:
             self._calls.append((future, with_supervisor(partial(fn, *args, **kwargs))))
-            if self._workers < self._size:
-                (_idle.popitem()[0] if _idle else _new_thread()).put(self._work)
-                self._workers += 1
+            if self._workers >= self._size or (_idle and self._assign(_idle.popitem()[0])):
+                return future
+        # Without the lock, because a finalizer in the starting thread can submit a call too.
+        self._assign(_new_thread())
         return future
+
+    def _assign(self, inbox: _Inbox) -> bool:
+        """Make a thread work for this pool, or end it if the pool has become full meanwhile."""
+        with _lock:
+            is_needed = self._workers < self._size
+            inbox.put(self._work if is_needed else None)
+            self._workers += is_needed
+        return is_needed
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:  # noqa: FBT001, FBT002 - inherited
         """Cancel the calls that have not started, or wait for all calls, or both."""

@@ -94,3 +94,20 @@ def test_only_expected_errors_become_results():
     assert (number, type(error)) == (1, ValueError)
     with pytest.raises(TypeError):
         parallel_map(catching(ValueError, int), [None])
+
+
+def test_a_finalizer_can_submit_a_call_while_its_thread_starts(monkeypatch) -> None:
+    """The garbage collector can run in a new thread before `Thread.start` has returned."""
+    threads.end_idle_threads()
+    start, nested = threading.Thread.start, []
+
+    def start_with_finalizer(thread: threading.Thread) -> None:
+        monkeypatch.setattr(threading.Thread, "start", start)
+        finalizer = threading.Thread(target=lambda: nested.append(threads.submit("close", int)))
+        finalizer.start()
+        finalizer.join(5)
+        assert nested, "the finalizer waits for the thread that waits for it"
+        start(thread)
+
+    monkeypatch.setattr(threading.Thread, "start", start_with_finalizer)
+    assert threads.submit("first", int).result(5) == nested[0].result(5) == 0

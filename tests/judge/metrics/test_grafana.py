@@ -240,4 +240,4 @@ def test_a_run_that_cannot_be_marked_keeps_its_code_and_says_so(
     assert not any("hunter2" in text for text in [*kept, printed])
     monkeypatch.delenv(TOKEN)
     assert run(words) == 5
-    assert len([*(tmp_path / "kept").iterdir()]) == 2  # the first run, and `latest`
+    assert len([*(tmp_path / "kept").glob("[!.]*")]) == 2  # the first run, and `latest`
