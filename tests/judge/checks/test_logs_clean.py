@@ -92,7 +92,9 @@ def test_a_violation_is_shown_with_the_three_lines_that_are_most_likely_to_expla
     cluster.stop("n3", took=3).lines("n1", CANNOT, rule="dead-peer", peer="n3", last=5)
     drill = judged(cluster.let(5).end().journal())
     assert [exit_.check for exit_ in drill.of(Severity.VIOLATION)] == ["exits-graceful"]
-    assert [finding.message.partition("told: ")[2] for finding in drill.of(Severity.WARNING)] == [
+    *hints, new_error = drill.of(Severity.WARNING)
+    assert "new error" in new_error.message
+    assert [finding.message.partition("told: ")[2] for finding in hints] == [
         "just before (no log rule matches it)",
         "a moment before (no log rule matches it)",
         "late (it had little time)",
