@@ -19,6 +19,7 @@ from raftfleet.drills.time_limits import LIMITS, named_limit
 from raftfleet.errors import (
     ExitCode,
     InterruptedRun,
+    JournalError,
     RaftfleetError,
     TaskError,
     UsageError,
@@ -187,7 +188,8 @@ class Session:
             with suppress(RaftfleetError):  # the journal can be closed already
                 self.recorder.record(failure)
             self.signals.halt()
-            say(internal_error_text(failure.message))
+            if not isinstance(error, JournalError):  # the run reports a full disk by itself
+                say(internal_error_text(failure.message))
 
     def _close(self, error: BaseException | None) -> None:
         if isinstance(error, RaftfleetError):

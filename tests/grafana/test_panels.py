@@ -471,7 +471,8 @@ def test_a_backfilled_run_is_in_every_graph(show: Show) -> None:
     for uid in (CLUSTER, DETAILS):
         panels = show(uid, scrape_time(BACKFILLED) + 60)
         empty = {title for title, content in panels.items() if content in (NOT_MEASURED, "No data")}
-        assert empty <= {"Index lag"}  # it is sampled at the graph's steps
+        # The lag is sampled at the graph's steps, and the run had no other clients.
+        assert empty <= {"Index lag", "Outage of the application's own clients"}
 
 
 def test_a_short_incident_is_shown_at_a_range_of_seven_days(show: Show) -> None:

@@ -133,8 +133,13 @@ class Observer:
 
     def check(self) -> None:
         """If a thread that polls the nodes has crashed, raise its exception."""
-        if self._threads.failed:  # a `RaftfleetError` lets the remaining steps of a cleanup run
-            raise RaftfleetError("the nodes are no longer observed, because of an internal error")
+        try:
+            self._threads.check()
+        except RaftfleetError:
+            raise
+        except Exception as defect:  # a `RaftfleetError` lets the remaining steps of a cleanup run
+            text = "the nodes are no longer observed, because of an internal error"
+            raise RaftfleetError(text) from defect
         for name, poller in self._pollers.items():
             if isinstance(error := poller.defect, RaftfleetError):
                 raise error
