@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 
     from .outcomes import (
         AttemptResult,
-        Bounds,
         Change,
         ClusterResult,
         DrillResult,
@@ -47,7 +46,6 @@ __all__ = [
     "figures",
     "headline",
     "limit_text",
-    "measured",
     "objective_text",
     "omitted_drills",
     "opt_in_lines",
@@ -81,18 +79,6 @@ def duration(seconds: float) -> str:
         if minutes
         else f"{rest} s"
     )
-
-
-def measured(bounds: Bounds | None, digits: int = 1) -> str:
-    """Format a measured duration for a report, or return "-" if ``bounds`` is None.
-
-    ``bounds`` is the (minimum, maximum) in seconds. A maximum of None means that it is unknown.
-    """
-    return "-" if bounds is None else duration_range(_interval(bounds), digits)
-
-
-def _interval(bounds: Bounds) -> Interval:
-    return Interval(bounds[0], math.inf if bounds[1] is None else bounds[1])
 
 
 def cells(attempt: AttemptResult | None) -> dict[str, str]:
@@ -156,11 +142,13 @@ def objective_text(objective: Objective) -> str:
         return f"{text}: met"
     if objective.worst == (0, None):
         return f"{text}: {objective.status} in {listed_name(objective.drill)}"
-    worst = measured(objective.worst, 3 if objective.name == "latency" else 1)
+    low, high = objective.worst
+    bounds = Interval(low, math.inf if high is None else high)
+    worst = duration_range(bounds, 3 if objective.name == "latency" else 1)
     if objective.name == "exit":
-        worst = precise_range(_interval(objective.worst))
+        worst = precise_range(bounds)
     if objective.name == LOST_WRITES:
-        worst = f"{objective.worst[0]:.0f} lost"
+        worst = f"{low:.0f} lost"
     where = " on the nodes" * (objective.only_on_nodes and objective.status == "met")
     worst += " (not counting the time without a quorum)" * objective.excludes_time
     return f"{text}: {objective.status}{where}, {worst} in {listed_name(objective.drill)}"

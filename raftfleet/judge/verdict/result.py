@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from functools import cached_property
 from itertools import pairwise
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from msgspec.structs import asdict, replace
@@ -288,6 +289,7 @@ def _summarize(drills: Sequence[DrillJudgement], features: FeatureResults) -> Dr
     """Return the longest durations and the total counts of one or more drills."""
     changes = [failover for drill in drills for failover in drill.failovers]
     failovers = tuple(f for f in changes if f.outcome in TIMED and f.elected)
+    lengths = (((f.elected.hi, f.elected.lo), f) for f in failovers if f.elected)
     outages = [outage for drill in drills for outage in drill.outages if not outage.via]
     exits = tuple(exit_ for drill in drills for exit_ in drill.exits)
     stores, lost = [drill.stores for drill in drills], Counter[str]()
@@ -299,7 +301,7 @@ def _summarize(drills: Sequence[DrillJudgement], features: FeatureResults) -> Dr
         verdict=Verdict.worst(drill.verdict for drill in drills),
         seconds=sum(drill.end - drill.start for drill in drills),
         failovers=failovers,
-        slowest=_slowest(failovers),
+        slowest=max(lengths, key=itemgetter(0), default=((), None))[1],
         unexpected=tuple(f for f in failovers if f.versus_expected in {"below", "above"}),
         not_replaced=tuple(f for f in changes if f.outcome not in TIMED),
         failover_limit=_worst_limit(drills, "failover"),
@@ -341,16 +343,6 @@ def _unchanged_leaders(drill: DrillJudgement) -> tuple[Claim, ...]:
     if isinstance(claim, Violated) and all(f.outcome is Outcome.NOT_EXERCISED for f in failovers):
         return (claim,)
     return (claim,) if claim and not failovers else ()
-
-
-def _slowest(failovers: Iterable[Failover]) -> Failover | None:
-    """Return the slowest failover. A failover that never completed counts as the slowest."""
-
-    def length(failover: Failover) -> tuple[float, float]:
-        assert failover.elected is not None  # noqa: S101 - measured failovers have it
-        return failover.elected.hi, failover.elected.lo
-
-    return max(failovers, key=length, default=None)
 
 
 def _longest(outages: Iterable[Outage]) -> Outage | None:
