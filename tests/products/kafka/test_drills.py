@@ -44,7 +44,7 @@ CLEAN_DRILLS = (
     "b-rejoin",
 )
 FAST_REFRESH = {"topic.metadata.refresh.interval.ms": 500, "metadata.max.age.ms": 900_000}
-"""Without this, the time of each consumer's next refresh decides when it leaves a deposed leader."""
+"""Without this, the time of each consumer's next refresh decides when it finds a new leader."""
 
 
 def messages(
@@ -82,7 +82,8 @@ def test_lost_messages_are_those_that_an_independent_consumer_misses(cluster: Cl
 
 
 @pytest.mark.parametrize(
-    ("drill", "refresh"), [("crash", {}), ("isolate-leader", FAST_REFRESH | DEFAULT_SESSION)]
+    ("drill", "refresh"),
+    [("crash", FAST_REFRESH), ("isolate-leader", FAST_REFRESH | DEFAULT_SESSION)],
 )
 def test_stalls_agree_with_an_independent_client(
     cluster: Cluster, drill: str, refresh: dict[str, int]
