@@ -353,8 +353,12 @@ def kafka_fleet(
         fleet.inventory.write_text(yaml.safe_dump(inventory))
         install_jars(fleet, hosts, version)
         fleet.up()
-        # A new broker's first response can take longer than the clients' short timeout.
-        await_in_sync(client_config(fleet), sum("broker" in role for role in roles))
+        # A new broker's first response can take longer than the clients' short timeout, and its
+        # metadata can still lack the other brokers.
+        brokers = [host for host in hosts.values() if "broker" in host["kafka_roles"]]
+        for broker in brokers:
+            server = {"bootstrap.servers": f"{broker['ansible_host']}:9092"}
+            await_in_sync(client_config(fleet) | server, len(brokers))
         yield fleet
 
 

@@ -149,7 +149,9 @@ def fix_brokers(hosts: Hosts) -> None:
     assert "Topic:" not in run(hosts, quoted_with(defaults, "kafka-topics.sh"))
     quorum = run(hosts, quoted_with(defaults, "kafka-metadata-quorum.sh")).splitlines()
     (active,) = (f"n{row.split()[0]}" for row in quorum if "Leader" in row)
+    names = "|".join(setting.partition("=")[0] for setting in settings)
     for host in sorted(hosts, key=active.__eq__):
+        hosts.on(host, f"sed -Ei '/^({names})=/d' {PROPERTIES}")
         lines = "\n".join([*settings, f"broker.rack={ZONES[host]}\n"])
         hosts.put(host, PROPERTIES, lines, append=True)
         hosts.on(host, "systemctl stop kafka")
