@@ -61,7 +61,7 @@ def test_reloading_routes_and_tags_keeps_the_connections_and_the_streams(cluster
     rules = {"routes-incomplete", "placement-tags-unmatched", "configuration-not-loaded"}
     cluster.create_stream("tagged", placement={"tags": ["ssd"]})
     cluster.reconfigure("n3", seeds=["n1"], tags=[])
-    cluster.configure("n3")
+    cluster.configure("n3", seeds=["n1"])  # `routes-incomplete` counts the routes in the file
     assert rules <= cluster.findings().keys()
     before = routes()
     cluster.reconfigure("n3")
