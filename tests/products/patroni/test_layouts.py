@@ -157,7 +157,8 @@ class TestPairWithSeparateDcs:
         path = fleet.write("bare.yml", yaml.safe_dump(bare))
         output = fleet.run("init", "-i", path, "-o", "found.yml")
         assert output.code == 0, output.text
-        found = yaml.safe_load((fleet.folder / "found.yml").read_text())["clusters"]["patroni_dcs"]
+        clusters = yaml.safe_load((fleet.folder / "found.yml").read_text())["clusters"]
+        found = clusters[clusters["raft"]["coordinator"]]
         assert found["product"] == "etcd"
         assert {*found["addresses"]} == {
             host["ansible_host"] for host in groups["store"]["hosts"].values()
