@@ -158,7 +158,9 @@ class TestPairWithSeparateDcs:
         output = fleet.run("init", "-i", path, "-o", "found.yml")
         assert output.code == 0, output.text
         clusters = yaml.safe_load((fleet.folder / "found.yml").read_text())["clusters"]
-        found = clusters[clusters["raft"]["coordinator"]]
+        # The names depend on whether the directory already has runs of this cluster.
+        (patroni,) = (each for each in clusters.values() if each["product"] == "patroni")
+        found = clusters[patroni["coordinator"]]
         assert found["product"] == "etcd"
         assert {*found["addresses"]} == {
             host["ansible_host"] for host in groups["store"]["hosts"].values()
