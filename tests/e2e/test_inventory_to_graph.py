@@ -23,6 +23,7 @@ from tests.requirements import need, need_hosts
 from .conftest import REPOSITORY
 from .daemon import Serving
 from .hardening import Hardening, harden
+from .installation import install, source_of
 from .pages import execute, start, with_options
 
 PAGE = (REPOSITORY / "docs/guides/inventory-to-graph.md").read_text().replace("\\\n", "")
@@ -144,14 +145,6 @@ def test_the_guide_works_with_the_inventory_of_a_sandbox(tmp_path: Path) -> None
 @pytest.mark.release_check
 @pytest.mark.parametrize("origin", ["wheel", "git"])
 def test_an_installed_release_runs_the_guide(origin: str, tmp_path: Path) -> None:
-    """The git URL installs the latest commit, without uncommitted changes."""
-    need("pipx")
-    source = f"git+file://localhost{REPOSITORY}"  # Debian 12's pipx requires a host name
-    if origin == "wheel":
-        execute(f"python -m pip wheel --no-deps {shlex.quote(str(REPOSITORY))}", tmp_path)
-        (source,) = map(str, tmp_path.glob("*.whl"))
-    home, binaries = tmp_path / "pipx", tmp_path / "bin"
-    package = f"raftfleet[clients] @ {source}" if "://" in source else f"{source}[clients]"
-    install = INSTALL.removesuffix("'.[clients]'") + shlex.quote(package)
-    execute(install, tmp_path, PIPX_HOME=str(home), PIPX_BIN_DIR=str(binaries))
-    assert follow_guide(tmp_path, binaries).is_relative_to(home)
+    command = INSTALL.removesuffix("'.[clients]'")
+    binaries = install(command, source_of(origin, tmp_path), tmp_path)
+    assert follow_guide(tmp_path, binaries).is_relative_to(tmp_path / "pipx")

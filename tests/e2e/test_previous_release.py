@@ -5,16 +5,14 @@ from __future__ import annotations
 import json
 import os
 import re
-import shlex
 from functools import partial
 from typing import TYPE_CHECKING
 
 import pytest
 
 import raftfleet
-from tests.requirements import need
 
-from .conftest import REPOSITORY
+from .installation import GIT_URL, install, source_of
 from .pages import execute, with_options
 from .test_attach import allow, documented_rights, members  # noqa: F401 - a fixture
 from .test_readme import ACCEPTED, AUDIT, DRILL, HISTORY, INIT, PLAN
@@ -27,18 +25,9 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
 PREVIOUS_VERSION, PREVIOUS_COMMIT = "1.5.0", "197f308a"
-GIT_URL = f"git+file://localhost{REPOSITORY}"  # Debian 12's pipx requires a host name
+UPGRADE = "pipx install --force"
 EXPORT = "--textfile-dir metrics"
 ANSIBLE_CFG = "[defaults]\ninventory = hosts\n[ssh_connection]\nssh_common_args = -F ../ssh_config"
-
-
-def install(source: str, home: Path) -> str:
-    """Install or upgrade raftfleet below ``home``, and return a PATH that finds it."""
-    need("pipx")
-    package = f"raftfleet[clients] @ {source}" if "://" in source else f"{source}[clients]"
-    command = f"pipx install --force {shlex.quote(package)}"
-    execute(command, home, PIPX_HOME=str(home / "pipx"), PIPX_BIN_DIR=str(home / "bin"))
-    return f"{home / 'bin'}:{os.environ['PATH']}"
 
 
 def exported_passes(folder: Path) -> float:
@@ -53,7 +42,6 @@ def test_runs_history_metrics_and_inventories_continue(
     members: Fleet,  # noqa: F811
     tmp_path: Path,
 ) -> None:
-    """The git URL installs the latest commit, without uncommitted changes."""
     assert raftfleet.__version__ != PREVIOUS_VERSION, "set the version: pip keeps an equal one"
     allow(members, documented_rights())
     plain, project = members.folder / f"{origin}-plain", members.folder / f"{origin}-project"
@@ -64,7 +52,8 @@ def test_runs_history_metrics_and_inventories_continue(
     (plain / "ansible.cfg").write_text(ANSIBLE_CFG.replace("inventory = hosts\n", ""))
     (project / "ansible.cfg").write_text(ANSIBLE_CFG)
     (project / "hosts").write_text("[etcd]\nn[1:3]\n")
-    path = install(f"{GIT_URL}@{PREVIOUS_COMMIT}", tmp_path)
+    binaries = install(UPGRADE, f"{GIT_URL}@{PREVIOUS_COMMIT}", tmp_path)
+    path = f"{binaries}:{os.environ['PATH']}"
     run = partial(execute, folder=plain, PATH=path)
     in_project = partial(execute, folder=project, PATH=path)
 
@@ -75,11 +64,7 @@ def test_runs_history_metrics_and_inventories_continue(
     in_project("raftfleet init")
     assert (project / "raftfleet.yml").exists()
 
-    source = GIT_URL
-    if origin == "wheel":
-        execute(f"python -m pip wheel --no-deps {shlex.quote(str(REPOSITORY))}", tmp_path)
-        (source,) = map(str, tmp_path.glob("*.whl"))
-    install(source, tmp_path)
+    install(UPGRADE, source_of(origin, tmp_path), tmp_path)
 
     assert raftfleet.__version__ in run("raftfleet --version").text
     report = json.loads(run(f"raftfleet report --json {old}").text)
