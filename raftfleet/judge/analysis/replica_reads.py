@@ -85,8 +85,6 @@ def rounds(window: Window) -> list[ReadRound]:
     for index, (event, _, _, _) in enumerate(steps):
         if isinstance(event, ev.StatusSeen):
             continue
-        if isinstance(event, ev.StoreDigested) and event.round in by_number:
-            by_number[event.round].digests[event.node] = event
         if not isinstance(event, ev.StoreRead | ev.ListingRead | ev.ReadMissed) or not event.round:
             continue
         if event.round not in by_number:
@@ -105,6 +103,10 @@ def rounds(window: Window) -> list[ReadRound]:
                 )
             else:
                 read_round.listings[event.node] = event
+    # Nodes hash their data while the keys are read, so a digest can precede its round's first read.
+    for digest in window.of(ev.StoreDigested):
+        if digest.round in by_number:
+            by_number[digest.round].digests[digest.node] = digest
     writes = [
         event
         for event in (window.recorded if by_number else ())

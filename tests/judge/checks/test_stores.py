@@ -85,6 +85,15 @@ def test_data_of_other_clients_is_compared_by_digest(ask: Ask) -> None:
     assert finding.node is None
 
 
+def test_a_digest_counts_if_it_arrives_before_the_keys_of_its_round(ask: Ask) -> None:
+    """The nodes hash their data while their keys are being read."""
+    cluster = story()
+    for node, digest in (("n1", "aa"), ("n2", "aa"), ("n3", "bb")):
+        cluster.record(ev.StoreDigested(node=node, round=1, since=0, until=57, digest=digest))
+    (finding,) = ask("stores-equal", cluster.read().end().journal())
+    assert (finding.severity, finding.node) == (Severity.VIOLATION, "n3")
+
+
 def test_digests_of_histories_that_begin_apart_prove_nothing(ask: Ask) -> None:
     (finding,) = ask("stores-equal", digested(("n1", 5, "aa"), ("n2", 0, "bb"), ("n3", 5, "aa")))
     assert finding.severity is Severity.NOTE
