@@ -72,13 +72,14 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
             f"{describe_group(failover.group)}: {failover.new_leader} was elected {took} after the {failover.counts_from} of {failover.victim}, "
             f"{failover.versus_expected} the expected range of {expected}"
         )
-        severity = Severity.GAP if failover.unseen else Severity.VIOLATION
+        severity, hint = Severity.GAP if failover.unseen else Severity.VIOLATION, ""
         if failover.versus_expected == "below":
             # A busy leader sends heartbeats late, so election timers may already have been running.
             severity = Severity.WARNING
         elif waited := _waited(window, failover, failover.elected.lo - failover.predicted.hi):
             severity, text = Severity.GAP, f"{text}. However, {waited}"
-        yield _finding(failover, severity, text)
+            hint = "give the hosts more CPU time or reduce their load, and run the drill again"
+        yield replace(_finding(failover, severity, text), hint=hint)
 
 
 def _waited(window: DrillFacts, failover: Failover, late: float) -> str:

@@ -275,6 +275,7 @@ def test_a_failover_may_come_as_late_as_nodes_waited_for_a_processor(
     assert {finding.severity for finding in found} == {severity}
     phrase = "n3 waited a total of 2.4 s"
     assert (phrase in found[0].message) == (severity is Severity.GAP)
+    assert ("more CPU time" in found[0].hint) == (severity is Severity.GAP)
 
 
 def test_split_votes_are_allowed_their_time_and_are_a_finding_of_their_own(ask: Ask) -> None:
