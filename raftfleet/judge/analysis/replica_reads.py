@@ -103,16 +103,14 @@ def rounds(window: Window) -> list[ReadRound]:
                 )
             else:
                 read_round.listings[event.node] = event
-    # Nodes hash their data while the keys are read, so a digest can precede its round's first read.
-    for digest in window.of(ev.StoreDigested):
-        if digest.round in by_number:
-            by_number[digest.round].digests[digest.node] = digest
     writes = [
         event
         for event in (window.recorded if by_number else ())
         if isinstance(event, ev.WriteEnded)
     ]
-    for read_round in by_number.values():
+    for number, read_round in by_number.items():
+        # Nodes hash their data while the keys are read, so a digest can precede the first read.
+        read_round.digests = {e.node: e for e in window.of(ev.StoreDigested) if e.round == number}
         under_way = sum(
             write.sent < read_round.ended and write.t > read_round.begun for write in writes
         )
