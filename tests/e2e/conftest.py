@@ -32,9 +32,10 @@ if TYPE_CHECKING:
 
 REPOSITORY = Path(__file__).parents[2]
 _PROGRAMS = {"etcd": ("etcd",), "redis": ("redis-sentinel",)}
-_OBSERVATION_GAP = re.compile(
+_OVERLOAD = re.compile(
     "gave no status response|recorded no observations|no lock renewal|were observed for only"
     "|much of that time was not observed|has not responded to status requests|lost its connection"
+    "|for a CPU on their busy host"
 )
 SOAK = bool(os.environ.get("RAFTFLEET_SOAK"))
 only_in_soak = pytest.mark.skipif(not SOAK, reason="make soak runs it")
@@ -117,8 +118,8 @@ class Fleet:
         """
         output = self._run_once(words, timeout, prepare)
         is_single_drill = words[0] == "drill" and not {"--repeat", "--runs"} & {*words}
-        if is_single_drill and output.code == ExitCode.INCONCLUSIVE and self._only_unobserved():
-            warnings.warn(f"repeated after an observation gap:\n{output.text[-900:]}", stacklevel=2)
+        if is_single_drill and output.code == ExitCode.INCONCLUSIVE and self._only_overloaded():
+            warnings.warn(f"repeated after an overload:\n{output.text[-900:]}", stacklevel=2)
             output = self._run_once(words, timeout, prepare)
         return output
 
@@ -134,13 +135,13 @@ class Fleet:
         )
         return Output(result.returncode, result.stdout.decode())
 
-    def _only_unobserved(self) -> bool:
-        """Return whether gaps in observation are all that kept the latest drill from passing."""
+    def _only_overloaded(self) -> bool:
+        """Return whether only observation gaps and waits for a CPU kept the latest drill from passing."""
         if not (self.runs / "latest/summary.json").exists():
             return False
         findings = self.summary()["findings"]
         gaps = [finding["message"] for finding in findings if finding["severity"] == "gap"]
-        return bool(gaps) and all(map(_OBSERVATION_GAP.search, gaps))
+        return bool(gaps) and all(map(_OVERLOAD.search, gaps))
 
     def _run_once(
         self, words: Sequence[str | Path], timeout: float, prepare: Callable[[], None] | None

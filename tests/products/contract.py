@@ -128,7 +128,7 @@ class Contract:
         summary = cluster.fleet.summary()
         findings = judge(read_journal(cluster.fleet.runs / "latest")).drills[0].findings
         assert [finding.message for finding in findings if NEW_ERROR in finding.message] == []
-        # A drill that was repeated after an observation gap began with another leader.
+        # A drill that was repeated after an overload began with another leader.
         if before and len({*cluster.fleet.runs.glob("2*")} - earlier_runs) == 1:
             failover = next(
                 f for f in summary["failovers"] if cluster.LEADER_GROUP in {"", f["group"]}
