@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import lzma
 import subprocess
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import msgspec
 
@@ -13,20 +13,19 @@ from tests.selection import changes
 from tests.selection.evidence import Evidence
 from tests.selection.parts import is_judging
 
-if TYPE_CHECKING:
-    from pathlib import Path
-
 
 class _Saved(msgspec.Struct):
-    """Results that are valid for ``commit``, by the paths of their files. Journals are omitted.
+    """Results that are valid for ``commit``, by the paths of their files.
 
-    ``used`` has a hexadecimal bit mask of ``entries`` for each file of evidence.
+    For each file of evidence, ``used`` has a hexadecimal bit mask of ``entries``, and ``journals``
+    has the paths of its journals. The journals themselves stay on this machine.
     """
 
     commit: str
     results: dict[str, Progress]
     entries: list[str]
     used: dict[str, str]
+    journals: dict[str, list[str]]
 
 
 def save(file: Path, root: Path, results: dict[Path, Progress]) -> None:
@@ -35,18 +34,20 @@ def save(file: Path, root: Path, results: dict[Path, Progress]) -> None:
     tree = changes.work_tree(root)
     if tree != changes.commit_tree(root, commit):
         raise SystemExit("raftfleet has uncommitted changes: commit them, then save the results")
-    used = {}
+    used, journals = {}, {}
     for result in (each for progress in results.values() for each in progress.passed.values()):
         evidence = Evidence.load(root / result.evidence)
         # A replay can have confirmed judging code that the test itself never ran.
         changed = changes.between(root, evidence.tree, tree).entries
         used[result.evidence] = evidence.used | {*filter(is_judging, changed)}
+        journals[result.evidence] = evidence.journals
     bits = {entry: 1 << n for n, entry in enumerate(sorted(set().union(*used.values())))}
     saved = _Saved(
         commit,
         {str(path.relative_to(root)): progress for path, progress in results.items()},
         [*bits],
         {path: f"{sum(map(bits.get, entries)):x}" for path, entries in used.items()},
+        journals,
     )
     file.write_bytes(lzma.compress(msgspec.json.encode(saved)))
 
@@ -66,4 +67,6 @@ def restore(file: Path, root: Path) -> None:
                 result = progress.passed[test] = results.passed[test]
                 mask = int(saved.used[result.evidence], 16)
                 used = {entry for n, entry in enumerate(saved.entries) if mask >> n & 1}
-                Evidence(tree, used, journals=[]).save(root / result.evidence)
+                journals = saved.journals[result.evidence]
+                are_here = all(Path(journal).exists() for journal in journals)
+                Evidence(tree, used, journals if are_here else []).save(root / result.evidence)

@@ -80,6 +80,14 @@ def test_results_keep_the_effect_of_earlier_changes(first):
     assert valid_results(second).remaining == ["a", "b"]
 
 
+def test_journals_are_restored_only_if_all_of_a_test_exist(first, tmp_path):
+    here, gone = str(first / "README.md"), str(tmp_path / "gone")
+    for test, journals in (("a", [here]), ("b", [here, gone])):
+        Evidence(work_tree(first), set(), journals).save(first / test)
+    second = moved(first)
+    assert [Evidence.load(second / test).journals for test in "ab"] == [[here], []]
+
+
 def test_the_unchecked_result_of_a_test_that_is_not_due_is_not_saved(first):
     with Progress.editing(first / "etcd.json") as progress:
         progress.passed["not due"] = Passed(1, evidence="a")
