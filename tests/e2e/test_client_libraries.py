@@ -7,6 +7,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from raftfleet.features.clients.domain import longest_usual_pause
+from raftfleet.features.clients.events import ClientsFound
+from raftfleet.journal import read_journal
 from tests.e2e.libraries.applications import cluster_with_client_hosts, running_applications
 from tests.products.kafka.cluster import create_topics
 
@@ -58,6 +61,16 @@ def agrees(application: Application, client: dict[str, Any], since: float) -> bo
     return all(abs(bound - logged) <= max(1, logged / 10) for bound in outage)
 
 
+def with_hidden_polls(cluster: ProductCluster) -> set[str]:
+    """Return the Kafka clients whose polls, once a second, look like their usual traffic.
+
+    That happens if a busy host stalled them before the fault, and the manual states it as a limit.
+    """
+    (found,) = read_journal(cluster.fleet.runs / "latest").of(ClientsFound)
+    slow = {client.address for client in found.clients if longest_usual_pause(client) >= 1}
+    return slow if cluster.SYSTEM == "kafka" else set()
+
+
 def assert_outages_agree(setup: Setup, mode: str) -> str:
     """Run a drill that has to pass and to report each application's outage. Return its output."""
     cluster, hosts = setup
@@ -66,7 +79,15 @@ def assert_outages_agree(setup: Setup, mode: str) -> str:
         text, clients = crash(cluster, 0)
         assert [application.last_outcome for application in applications] == ["ok"] * len(hosts)
     assert clients.keys() == {host.address for host in hosts}
-    assert [a.library for a in applications if not agrees(a, clients[a.address], began)] == []
+    hidden, failovers = with_hidden_polls(cluster), cluster.fleet.summary()["failovers"]
+    for application in applications:
+        client = clients[application.address]
+        if application.address in hidden:
+            lo, hi = client["outage"]
+            assert lo <= application.longest_outage(began)
+            assert hi >= max(failover["seconds_after_exit"][0] for failover in failovers) - 1
+        else:
+            assert agrees(application, client, began), application.library
     return text
 
 
