@@ -15,6 +15,7 @@ import subprocess
 import sys
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
+from fnmatch import fnmatch
 from pathlib import Path
 from threading import Event
 from typing import NamedTuple
@@ -42,6 +43,8 @@ STATE = REPOSITORY / ".release-check"
 CHECKED = [*PRODUCTS, CORE]
 ROBUSTMQ, BROKER_VARIABLE = "robustmq", "RAFTFLEET_TEST_BROKER"
 _NOT_IN_CI = ("-m", "release_check")
+_NEEDS_ALL_MEMORY = "tests/e2e/test_real_sizes.py::*[[]etcd]"
+"""A pattern for the tests that run alone, after the others. Beside them, a cluster would thrash."""
 
 
 class Checkout(NamedTuple):
@@ -167,14 +170,18 @@ def check(releases: list[Release], options: argparse.Namespace, for_pytest: list
             if not release.pytest(job, "-v", *tests, *for_pytest, "-k", options.k):
                 failed.set()
 
-    queue = []
+    queue, alone = [], []
     for release in releases:
         progress = Progress.load(release.path) if options.again else release.progress(checkout)[0]
         tests = progress.due if options.again else progress.remaining
-        queue += [(release, *job) for job in jobs(tests).items()]
+        large = [test for test in tests if fnmatch(test, _NEEDS_ALL_MEMORY)]
+        queue += [(release, *job) for job in jobs([t for t in tests if t not in large]).items()]
+        alone += [(release, "alone", large)] if large else []
     # Ctrl-C cancels the queued jobs. It also reaches pytest, which then removes its hosts.
     with ThreadPoolExecutor(options.clusters) as pool:
         list(pool.map(lambda job: run(*job), queue))
+    for job in alone:
+        run(*job)
     return not failed.is_set()
 
 

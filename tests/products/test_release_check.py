@@ -140,6 +140,17 @@ def test_only_recordings_need_the_tests_of_ci_and_the_weaknesses_of_secondary_re
         assert release.selection[1].endswith("test_weaknesses.py")
 
 
+def test_etcd_at_its_real_size_runs_after_all_other_jobs(monkeypatch) -> None:
+    etcd, redis = (f"tests/e2e/test_real_sizes.py::test_it[{name}]" for name in ("etcd", "redis"))
+    due, ran = Progress([etcd, redis, "tests/e2e/test_up.py::test_it"]), []
+    release = SimpleNamespace(
+        progress=lambda _: (due, {}), pytest=lambda *words: ran.append(words[2:-2]) or True
+    )
+    monkeypatch.setattr(release_check.Checkout, "read", lambda: None)
+    assert release_check.check([release], SimpleNamespace(again=False, clusters=1, k=""), [])
+    assert ran == [(redis,), (due.due[2],), (etcd,)]
+
+
 def test_the_scheduled_workflow_checks_every_product() -> None:
     workflow = yaml.safe_load((REPOSITORY / ".github/workflows/release-check.yml").read_text())
     assert workflow["jobs"]["product"]["strategy"]["matrix"]["product"] == CHECKED
