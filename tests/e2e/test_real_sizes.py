@@ -23,7 +23,8 @@ def test_a_crash_and_a_rolling_restart_beside_a_busy_application(tmp_path, produ
             assert output.code == 0, output.text
             journal = read_journal(cluster.fleet.runs / "latest")
             started, progress = journal.of(ev.NodeStartIntent)[0], journal.of(RecoveryProgressed)
-            assert progress[-1].t - started.t > 180
+            recovered = next(end for end in journal.of(ev.WaitEnded) if end.t > progress[-1].t)
+            assert recovered.t - started.t > 180
 
             with jobs.during_drill("node.start_intent"):
                 output = data.drill("rolling-restart")

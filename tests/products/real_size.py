@@ -93,7 +93,8 @@ def crash_with_slow_recovery(data: BulkData) -> Output:
     cluster, hosts = data.cluster, data.cluster.hosts
     victim = cluster.leader() or "n3"
     peers, written = [host for host in hosts if host != victim], cluster.fleet.folder / "written"
-    has_exited, ended = waiter_for(hosts, "node.exited"), Event()
+    has_exited, has_started = (waiter_for(hosts, f"node.{e}") for e in ("exited", "start_intent"))
+    ended = Event()
 
     def fall_behind() -> None:
         if not has_exited(ended):
@@ -105,6 +106,7 @@ def crash_with_slow_recovery(data: BulkData) -> Output:
                 hosts.on(peer, _throttle(hosts.addresses[victim], megabytes / _THROTTLED_SECONDS))
         finally:
             written.touch()
+        has_started(ended)
         # A product can copy much more than it has missed, as pg_rewind does with the retained WAL.
         ended.wait(_THROTTLED_SECONDS)
         device = _DEVICE.format(address=hosts.addresses[victim])
