@@ -194,7 +194,7 @@ def test_three_redis_servers_and_sentinels_on_one_host(tmp_path: Path) -> None:
             hosts.until("n1", f"redis-cli -p {port} info sentinel | grep slaves=2,sentinels=3")
         init_and_status(hosts)
         assert_passes(hosts.fleet, "crash")
-        assert hosts.fleet.summary()["failovers"][0]["victim"].endswith("-cache7000")
+        assert hosts.fleet.summary()["failovers"][0]["victim"] == "cache7000"
 
 
 @pytest.fixture(scope="class")
