@@ -303,8 +303,10 @@ class TestSentinelsElsewhere:
         assert output.code == 0, output.text
         discovered = yaml.safe_load((pair.folder / "found.yml").read_text())["clusters"]
         sentinels = sorted(host["ansible_host"] for host in groups["store"]["hosts"].values())
-        assert discovered["redis_sentinel"]["addresses"] == sentinels
-        assert discovered["redis_sentinel"]["product"] == "redis-sentinel"
+        # The names depend on whether the directory already has runs of this cluster.
+        (redis,) = (each for each in discovered.values() if each["product"] == "redis")
+        coordinator = discovered[redis["coordinator"]]
+        assert (coordinator["product"], coordinator["addresses"]) == ("redis-sentinel", sentinels)
         assert pair.run("status", "-i", "bare.yml", "-i", "found.yml").code == 0
         status = ("status", "-i", "bare.yml", "-i", "found.yml", "-e", "raft_group=store")
         output = pair.run(*status)
