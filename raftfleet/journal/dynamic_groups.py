@@ -156,6 +156,7 @@ def _without(cluster_state: ClusterState, before: NodeState, dropped: list[str])
     ``before`` is that node's previous state. A Raft group counts as deleted once no node reports
     it. A node that is starting or stopping can omit Raft groups that still exist. During a drill,
     that is not a deletion, so that a Raft group that does not return after a restart is noticed.
+    A missed poll can hide a restart, so another replica then has to confirm the deletion.
     """
     node, dynamic = cluster_state.nodes[before.name], dict(cluster_state.dynamic)
     kept = {group: seen for group, seen in node.groups.items() if group not in dropped}
@@ -166,10 +167,13 @@ def _without(cluster_state: ClusterState, before: NodeState, dropped: list[str])
         return cluster_state
     candidates = []
     for group in dynamic.keys() & dropped:
-        if cluster_state.drill and (group not in before.groups or before.silent_since is not None):
+        known = dynamic[group]
+        is_confirmed = not known.dropped_by.isdisjoint(known.replicas)
+        was_silent = before.silent_since is not None and not is_confirmed
+        if cluster_state.drill and (group not in before.groups or was_silent):
             continue
-        dropped_by = dynamic[group].dropped_by | {node.name}
-        dynamic[group] = replace(dynamic[group], changed=cluster_state.t, dropped_by=dropped_by)
+        dropped_by = known.dropped_by | {node.name}
+        dynamic[group] = replace(known, changed=cluster_state.t, dropped_by=dropped_by)
         candidates.append(group)
     return _without_unreported(replace(cluster_state, dynamic=dynamic), candidates)
 

@@ -83,10 +83,12 @@ class BrokerStory(Story):
             self._polls.saw(node, groups, self.now - POLL, dynamic=known)
         return self
 
-    def kill(self, node: str) -> Self:
-        self.stop(node, "KILL", took=0.01, status=-9, lines=())
+    def miss(self, node: str) -> Self:
         self._polls.missed(node, self.now)
         return self
+
+    def kill(self, node: str) -> Self:
+        return self.stop(node, "KILL", took=0.01, status=-9, lines=()).miss(node)
 
     def replace_leader(self, old: str, *, but: Sequence[str] = (), spread: float = 0.0) -> Self:
         """Elect another replica in each queue that ``old`` leads, except those in ``but``."""

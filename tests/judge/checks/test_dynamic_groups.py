@@ -71,6 +71,23 @@ def test_a_queue_can_be_deleted_just_before_its_leader_crashes() -> None:
     assert problems(story.judged()) == []
 
 
+@pytest.mark.parametrize("order", [("n3", "n4"), ("n4", "n3")])
+def test_a_queue_can_be_deleted_while_a_replica_is_down_and_another_misses_a_poll(order) -> None:
+    story = started().kill("n2").replace_leader("n2").let(6).miss("n4")
+    del story.queues["queue-6"]
+    for node in order:
+        story.poll([node])
+    assert "queue-6" not in story.state.groups
+    assert problems(story.restart("n2").judged()) == []
+
+
+def test_a_queue_that_is_lost_after_it_moved_to_another_node_was_not_deleted() -> None:
+    story = started().create("moved", ["n1", "n2"]).poll().let(6)
+    story.change("moved", voters=(("n2",),), leader="n2", term=2).poll().let(6).miss("n2")
+    del story.queues["moved"]
+    assert "moved has no leader" in str(problems(story.poll().judged()))
+
+
 def test_a_drill_can_end_while_queues_are_created_and_deleted() -> None:
     story = crash(started()).let(20)
     story.queues.clear()
