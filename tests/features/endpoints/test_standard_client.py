@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 import threading
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import replace
 from itertools import count
 from types import SimpleNamespace
@@ -15,6 +15,7 @@ from msgspec import structs
 
 from raftfleet.errors import UsageError
 from raftfleet.features.endpoints import events as ev
+from raftfleet.features.endpoints.workload.connection import Connection
 from raftfleet.features.endpoints.workload.standard_traffic import StandardTraffic
 from raftfleet.journal import Journal, Recorder, read_journal
 from raftfleet.journal.events import DrillStarted
@@ -27,6 +28,7 @@ from raftfleet.testing.journal import Story
 from raftfleet.util import redaction
 from raftfleet.util.clock import SystemClock
 from raftfleet.workload import Refused, Unknown
+from raftfleet.workload.connection import Connector
 from tests.compatibility.surface import RUN
 from tests.features.endpoints.story import BOTH, ERROR, EndpointStory
 from tests.features.endpoints.test_checks import rows
@@ -137,6 +139,22 @@ def test_the_client_is_kept_after_an_error():
         through.set_paused(False)
         through.await_write("", count().__next__, required=True)
         assert (failures, server.opened) == ([], opened)
+
+
+def test_the_set_up_can_take_longer_than_a_write():
+    created = threading.Event()
+
+    class Slow(Fake):
+        def set_up(self):
+            threading.Timer(0.1, created.set).start()
+            created.wait(PATIENT)
+
+    target = replace(endpoint_of(Slow, Server()).target, standard=StandardSettings())
+    with closing(Connection(target, Connector(Slow, print))) as connection:
+        connection.open()
+        connection.target = replace(target, timeout=0.001)
+        connection.set_up()
+        assert created.is_set()
 
 
 def test_a_denied_write_ends_the_start():

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.systems.client import Client
 from raftfleet.systems.protocol import Ack, Refused, Unknown
@@ -15,6 +15,9 @@ if TYPE_CHECKING:
 
 __all__ = ["Connection"]
 
+_SET_UP_SECONDS: Final = 60.0
+"""The additional time for a standard client's `set_up`, which is not repeated as an endpoint's is."""
+
 
 class Connection(BaseConnection, Client):
     """A wrapper around an endpoint's client that connects on demand and limits every call's duration.
@@ -25,7 +28,7 @@ class Connection(BaseConnection, Client):
 
     def set_up(self) -> None:
         """Create the objects that hold the keys, such as a table."""
-        self._call("set_up")
+        self._call("set_up", extra_seconds=_SET_UP_SECONDS if self.target.standard else 0.0)
 
     def write(self, key: str, value: str) -> WriteOutcome:
         """Write a key. The outcome is `Refused` if no connection could be opened."""
