@@ -169,8 +169,8 @@ def _without(cluster_state: ClusterState, before: NodeState, dropped: list[str])
     for group in dynamic.keys() & dropped:
         known = dynamic[group]
         is_confirmed = not known.dropped_by.isdisjoint(known.replicas)
-        was_silent = before.silent_since is not None and not is_confirmed
-        if cluster_state.drill and (group not in before.groups or was_silent):
+        is_in_doubt = before.silent_since is not None and not is_confirmed
+        if cluster_state.drill and (group not in before.groups or is_in_doubt):
             continue
         dropped_by = known.dropped_by | {node.name}
         dynamic[group] = replace(known, changed=cluster_state.t, dropped_by=dropped_by)
