@@ -120,8 +120,10 @@ def crash_with_broken_restart(
         text=True,
     ) as drill:
         (interruption := Timer(limit, drill.send_signal, [signal.SIGINT])).start()
-        lines = [(time.time(), line) for line in drill.stdout or ()]
-        interruption.cancel()
+        try:
+            lines = [(time.time(), line) for line in drill.stdout or ()]
+        finally:
+            interruption.cancel()
     return _reaction(cluster, lines, breakage.cause)
 
 
