@@ -15,13 +15,13 @@ from tests.selection.parts import is_judging
 
 
 class _Saved(msgspec.Struct):
-    """Results that are valid for ``commit``, by the paths of their files.
+    """Results that are valid for the shipped files in the git tree ``tree``, by their files' paths.
 
     For each file of evidence, ``used`` has a hexadecimal bit mask of ``entries``, and ``journals``
     has the paths of its journals. The journals themselves stay on this machine.
     """
 
-    commit: str
+    tree: str
     results: dict[str, Progress]
     entries: list[str]
     used: dict[str, str]
@@ -30,9 +30,8 @@ class _Saved(msgspec.Struct):
 
 def save(file: Path, root: Path, results: dict[Path, Progress]) -> None:
     """Store results that are valid for the checkout ``root``, which must have been committed."""
-    commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=root, text=True).strip()
     tree = changes.work_tree(root)
-    if tree != changes.commit_tree(root, commit):
+    if tree != changes.commit_tree(root, "HEAD"):
         raise SystemExit("raftfleet has uncommitted changes: commit them, then save the results")
     used, journals = {}, {}
     for result in (each for progress in results.values() for each in progress.passed.values()):
@@ -43,7 +42,7 @@ def save(file: Path, root: Path, results: dict[Path, Progress]) -> None:
         journals[result.evidence] = evidence.journals
     bits = {entry: 1 << n for n, entry in enumerate(sorted(set().union(*used.values())))}
     saved = _Saved(
-        commit,
+        tree,
         {str(path.relative_to(root)): progress for path, progress in results.items()},
         [*bits],
         {path: f"{sum(map(bits.get, entries)):x}" for path, entries in used.items()},
@@ -55,10 +54,10 @@ def save(file: Path, root: Path, results: dict[Path, Progress]) -> None:
 def restore(file: Path, root: Path) -> None:
     """Add the saved results of the tests that have no result in the checkout ``root``."""
     saved = msgspec.json.decode(lzma.decompress(file.read_bytes()), type=_Saved)
-    try:
-        tree = changes.commit_tree(root, saved.commit)
-    except subprocess.CalledProcessError:
-        raise SystemExit(f"{file} is for commit {saved.commit}: fetch that commit first") from None
+    # A rebase or a squash changes the ID of a commit, so the commit is found by its content.
+    commits = subprocess.check_output(["git", "rev-list", "--all"], cwd=root, text=True).split()
+    if not any(changes.commit_tree(root, commit) == saved.tree for commit in commits):
+        raise SystemExit(f"no commit has the code that {file} is for: fetch that commit first")
     for path, results in saved.results.items():
         with Progress.editing(root / path) as progress:
             progress.due = progress.due or results.due
@@ -69,4 +68,5 @@ def restore(file: Path, root: Path) -> None:
                 used = {entry for n, entry in enumerate(saved.entries) if mask >> n & 1}
                 journals = saved.journals[result.evidence]
                 are_here = all(Path(journal).exists() for journal in journals)
-                Evidence(tree, used, journals if are_here else []).save(root / result.evidence)
+                evidence = Evidence(saved.tree, used, journals if are_here else [])
+                evidence.save(root / result.evidence)

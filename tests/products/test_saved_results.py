@@ -69,6 +69,16 @@ def test_a_change_outdates_only_the_restored_results_that_it_affects(first):
     assert valid_results(second).remaining == ["b"]
 
 
+def test_results_are_restored_after_their_commit_was_rewritten(first):
+    file = save(first)
+    git(first, "commit", "--amend", "-qm", "rewritten")
+    edit(first, "raftfleet/cli/b.py")
+    git(first, "commit", "-qam", "second")
+    git(first.parent, "clone", "-q", "--no-local", first, second := first.parent / "second")
+    saved_results.restore(file, second)
+    assert valid_results(second).remaining == ["b"]
+
+
 def test_results_keep_the_effect_of_earlier_changes(first):
     edit(first, "raftfleet/cli/a.py")
     edit(first, "raftfleet/judge/c.py")
@@ -100,7 +110,9 @@ def test_results_for_uncommitted_code_are_not_saved(first):
         save(first)
 
 
-def test_results_for_an_unknown_commit_are_not_restored(first, tmp_path):
-    git(tmp_path, "init", "-q", "other")
+def test_results_for_unknown_code_are_not_restored(first):
+    git(first.parent, "clone", "-q", "--no-local", first, second := first.parent / "second")
+    edit(first, "raftfleet/cli/a.py")
+    git(first, "commit", "-qam", "second")
     with pytest.raises(SystemExit, match="fetch that commit"):
-        saved_results.restore(save(first), tmp_path / "other")
+        saved_results.restore(save(first), second)
