@@ -208,7 +208,8 @@ def test_a_diverged_stream_does_not_block_drills(nats: Fleet) -> None:
     config = {**api(nats, "STREAM.INFO.raftfleet")["config"], "description": "ours"}
     api(nats, "STREAM.UPDATE.raftfleet", config)
     make_a_replica_diverge(nats)
-    assert "not in agreement" in nats.run("status", "-i", nats.inventory).text
+    # The follower replays its log only when it has rejoined, which can be after the playbook's end.
+    eventually(lambda: "not in agreement" in nats.run("status", "-i", nats.inventory).text)
     output = nats.run("drill", FILES / "no-fault.yml", "-i", nats.inventory)
     assert output.code == 0, output.text
     assert "recreated the stream `raftfleet`" in output.text
