@@ -217,7 +217,8 @@ logs:
     value: "'' if answer is match('en_') else 'lc_messages' if answer is match('[a-z]+_[A-Z]+$') else none"
   markers:
     recovering: "Found saved state:"
-    joining: "Found saved state: 00000000-"
+    # A state UUID of zeros does not show a loss. Galera also saves it during DDL, so that a crash is followed by an SST.
+    joining: Could not open state file for reading
     shutdown_requested: Normal shutdown
     terminating: Shutdown complete
     snapshot_receiving: "--role 'joiner'"

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import shlex
 from typing import TYPE_CHECKING
+from uuid import UUID
 
 import pytest
 
 from tests.e2e.operations import maintain
 from tests.e2e.results import recorded_errors
 from tests.e2e.test_planted_defects import ALONE, violated
+from tests.products.galera.cluster import DATA
 
 if TYPE_CHECKING:
+    from tests.e2e.conftest import Output
     from tests.products.galera.cluster import Cluster
 
 CHANGED = """
@@ -76,6 +79,29 @@ def test_a_crash_restarts_the_named_node_and_leaves_no_database(cluster: Cluster
     for host in cluster.hosts:
         assert cluster.status(host, "local_state_comment") == "Synced"
         assert "raftfleet" not in cluster.sql(host, "SHOW DATABASES")
+
+
+def test_a_full_state_transfer_fails_only_a_node_that_lost_its_data(cluster: Cluster) -> None:
+    drop_in = "/etc/systemd/system/mariadb.service.d/state.conf"
+
+    def crash_and(command: str) -> Output:
+        cluster.hosts.put("n2", drop_in, f"[Service]\nExecStopPost={command}\n")
+        cluster.hosts.on("n2", "systemctl daemon-reload")
+        try:
+            return cluster.drill("crash", victim=cluster.hosts.addresses["n2"])
+        finally:
+            cluster.hosts.on("n2", f"rm {drop_in} && systemctl daemon-reload")
+
+    # This is the state that a crash during DDL leaves.
+    output = crash_and(f"sed -i '/^uuid:/s/ [0-9a-f-]*$$/ {UUID(int=0)}/' {DATA}/grastate.dat")
+    assert output.code == 0, output.text
+    assert "Found saved state: 00000000-" in cluster.hosts.on(
+        "n2", f"grep 'Found saved state' {DATA}/error.log | tail -n 1"
+    )
+    output = crash_and(f"find {DATA} -mindepth 1 ! -name error.log -delete")
+    assert output.code == 3, output.text
+    assert "joined as a new node" in output.text
+    cluster.check_user_data()
 
 
 def test_drills_keep_other_objects_in_their_database(cluster: Cluster) -> None:
