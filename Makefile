@@ -3,10 +3,9 @@
 
 VENV    := .venv
 BIN     := $(VENV)/bin
-# pyenv builds Python without optimisations, so the system's is preferred to it if that can create a venv.
-SYSTEM_PYTHON := $(shell command -v python3 | grep -q /shims/ && /usr/bin/python3 -c 'import ensurepip' 2>/dev/null && echo /usr/bin/python3)
-PYTHON  ?= $(shell for p in $(SYSTEM_PYTHON) python3 python3.11 python3.12 python3.13 python3.14; do \
-	$$p -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$p && break; done)
+# Links are resolved, because the users of sandbox hosts cannot follow one through a home directory, such as pyenv's.
+PYTHON  ?= $(shell for p in python3 python3.15; do \
+	$$p -c 'import os, sys; sys.version_info < (3, 15) and sys.exit(1); print(os.path.realpath(sys.executable))' 2>/dev/null && break; done)
 PANELS  := tests/grafana/js
 INSTALL := sh tests/install_packages.sh
 PIP     := $(BIN)/python -m pip install --quiet --constraint constraints.txt
@@ -41,7 +40,7 @@ help:
 	@echo "As root:"
 	@echo "make release-check  every product's drills and proofs, and its oldest and newest release: PRODUCTS=\"nats redis\" BROKER=/path/to/broker-server"
 	@echo "make recordings   record the products' responses to audits again: PRODUCTS=nats TESTS=test_weaknesses"
-	@echo "make portability  tests with the oldest dependencies, the newest Python, and other distributions as hosts"
+	@echo "make portability  tests with the oldest dependencies, and with an old Python and other distributions as hosts"
 	@echo "make soak         long test repetitions, then raftfleet serve on etcd: SOAK_DRILLS=100"
 	@echo "make real-broker  drills on the real RobustMQ: BROKER=/path/to/broker-server DRILLS=\"crash mix\" TIMES=3"
 	@echo "make published    reproduce published defects of the products: NAMES=\"zookeeper_2332\""
@@ -107,7 +106,7 @@ release-check: packages-soak $(VENV)/.dev
 recordings: packages-soak $(VENV)/.dev
 	@$(BIN)/python -m tests.products.release_check $(PRODUCTS) --record --again -k "$(TESTS)"
 
-# Needs micromamba, which downloads the Python versions from conda-forge.
+# Needs micromamba, which downloads Python 3.6 from conda-forge.
 portability: packages-all $(VENV)/.dev
 	@$(BIN)/python -m tests.portability $(CHECKS)
 
@@ -154,9 +153,8 @@ packages-%:
 
 python:
 ifeq ($(PYTHON),)
-	@echo "Python 3.11 or newer is required. On Debian 12, run: apt-get install python3 python3-venv"; exit 1
+	@echo "Python 3.15 or newer is required. Put it on the PATH, or pass PYTHON=/path/to/python3.15"; exit 1
 endif
-	@test -e $(VENV)/.pip || $(PYTHON) -c 'import ensurepip' 2>/dev/null || $(INSTALL) none python3-venv
 
 $(VENV)/.pip: | python
 	@echo "setting up $(VENV)"

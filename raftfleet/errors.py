@@ -30,7 +30,7 @@ import enum
 import re
 import unicodedata
 from functools import lru_cache
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from raftfleet.util.reasons import Cause, Reason, causes_of, joined
 from raftfleet.util.record import Record
@@ -69,7 +69,6 @@ __all__ = [
 ]
 
 
-_Hint = TypeVar("_Hint", bound="str | None")
 _WIDEST = 160
 _BREAK = re.compile(r"\r\n|[\r\n\x85\u2028\u2029]")  # YAML's line breaks; splitlines() has more
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
@@ -130,7 +129,7 @@ def nearest(word: str, known: Iterable[str]) -> str | None:
     return folded[close[0]] if close else None
 
 
-def nearest_hint(word: str, known: Iterable[str], otherwise: _Hint) -> str | _Hint:
+def nearest_hint[Hint: str | None](word: str, known: Iterable[str], otherwise: Hint) -> str | Hint:
     """Return a "did you mean" hint with the closest known word, or ``otherwise`` if none is close."""
     close = nearest(word, known)
     return f"did you mean {close}?" if close else otherwise

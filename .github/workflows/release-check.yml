@@ -19,7 +19,7 @@ jobs:
         product: [etcd, galera, general, kafka, nats, patroni, rabbitmq, redis, robustmq, vault, zookeeper, core]
     container:
       # test.yml explains the image and the options.
-      image: python:3.11-bookworm
+      image: python:3.15-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

@@ -14,20 +14,16 @@ concurrency:
 
 jobs:
   linux:
-    name: Linux, Python ${{ matrix.python }}, make ${{ matrix.targets }}
+    name: Linux, make ${{ matrix.targets }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.12", "3.13", "3.14"]
-        targets: [test]
-        include:
-          - {python: "3.11", targets: test-rest}
-          - {python: "3.11", targets: docs}
+        targets: [test, test-rest, docs]
     container:
       # tests/packages.txt names the packages of Debian 12.
-      image: python:${{ matrix.python }}-bookworm
+      image: python:3.15-bookworm
       # Sandbox hosts are Linux namespaces, and their exited processes need an init to reap them.
       options: --privileged --init
     steps:
@@ -49,7 +45,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - run: make .venv/.dev
       # Nodes run only on Linux, so this selects tests that start none. On macOS, raftfleet does not fork.
       - name: Test the controller

@@ -48,7 +48,7 @@ def value_of(scope: Scope, template: str) -> Any:
         return (scope.over(functions) if functions else scope).evaluate(template, of_file=True)
     except _FunctionError as failure:
         raise failure.error from None
-    except (_DeclaredUnknownError, NotJsonError):
+    except _DeclaredUnknownError, NotJsonError:
         raise
     except TemplatingError as error:
         mark = mark_of(template)

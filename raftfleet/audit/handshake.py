@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.journal.audit import Gap, UnknownFact
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 __all__ = ["handshake_problem", "tls_gaps"]
 
-Json: TypeAlias = "Mapping[str, Any]"
+type Json = Mapping[str, Any]
 
 _IP_ADDRESS: Final = re.compile(r"[\d.]+|.*:.*")
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.journal.audit import Facts, Gap, UnknownFact
 from raftfleet.systems.facts.links import AT_LISTENER, LinkCause
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["link_facts"]
 
-Json: TypeAlias = "Mapping[str, Any]"
+type Json = Mapping[str, Any]
 
 _NAMES: Final = ("broken_links", "stranded_nodes")
 _OF_PROBE: Final = (

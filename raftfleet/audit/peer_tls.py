@@ -5,14 +5,12 @@ from __future__ import annotations
 import hashlib
 import warnings
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from cryptography import x509
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 __all__ = ["describe_peer_tls"]
-
-_Extension = TypeVar("_Extension", bound=x509.ExtensionType)
 
 
 def describe_peer_tls(certificate: bytes, authorities: bytes) -> dict[str, Any] | None:
@@ -46,7 +44,9 @@ def describe_peer_tls(certificate: bytes, authorities: bytes) -> dict[str, Any] 
     return None
 
 
-def _extension(certificate: x509.Certificate, kind: type[_Extension]) -> _Extension | None:
+def _extension[Extension: x509.ExtensionType](
+    certificate: x509.Certificate, kind: type[Extension]
+) -> Extension | None:
     with suppress(x509.ExtensionNotFound):
         return certificate.extensions.get_extension_for_class(kind).value
     return None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from itertools import count
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -30,8 +30,8 @@ _MIN_ATTEMPTS: Final = 4
 """The attempts to confirm a difference, even if the nodes respond too slowly for the timeout."""
 _MOST_SCOPES: Final = 50
 
-_Read: TypeAlias = "Callable[[Collection[str]], Mapping[str, Any]]"
-_ByNode: TypeAlias = dict[str, dict[str, Replica]]
+type _Read = Callable[[Collection[str]], Mapping[str, Any]]
+type _ByNode = dict[str, dict[str, Replica]]
 
 
 class _Entry(Replica, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 
 __all__ = ["MAX_BYTES", "merged", "parsed_fact", "read_data", "reason_of", "stored_size"]
 
-T = TypeVar("T")
 
 MAX_BYTES: Final = 900_000
 """The space for the objects of one state. Beyond it, the most numerous kinds are totalled."""
@@ -81,7 +80,7 @@ def merged(outcomes: Mapping[str, tuple[Any, Any]], *, once: bool = False) -> Da
     )
 
 
-def parsed_fact(outcome: Any, kind: type[T], fact: str) -> T | str | None:
+def parsed_fact[T](outcome: Any, kind: type[T], fact: str) -> T | str | None:
     """Return a fact's value, the reason why it is unknown, or None if it does not apply."""
     if outcome is None:
         return None

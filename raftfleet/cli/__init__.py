@@ -252,7 +252,7 @@ def _run(argv: list[str], caller: Caller) -> int:
         error.show()
         _write_error(lines, error)
         return ExitCode.USAGE
-    except (click.Abort, KeyboardInterrupt):
+    except click.Abort, KeyboardInterrupt:
         _log.debug("interrupted", exc_info=True)
         click.echo("interrupted", err=True)
         return ExitCode.INTERRUPTED

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -14,7 +14,6 @@ if TYPE_CHECKING:
 
 __all__ = ["given_passwords", "password_options"]
 
-_Command = TypeVar("_Command", bound="Callable[..., Any]")
 
 _VALUES: Final = "raftfleet.password_options"
 _PASSWORDS: Final = "raftfleet.passwords"
@@ -51,7 +50,9 @@ _OPTIONS: Final[tuple[tuple[str, dict[str, Any], str], ...]] = (
 )
 
 
-def password_options(command: _Command) -> _Command:
+def password_options[Command: Callable[..., Any]](
+    command: Command,
+) -> Command:
     """Add options such as `-K` and `--vault-id` to a command. `given_passwords` evaluates them."""
     for names, settings, text in reversed(_OPTIONS):
         option = click.option(

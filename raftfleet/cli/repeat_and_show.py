@@ -135,7 +135,7 @@ def _with_final_state(series: Series, folder: Path) -> Series:
     """Add the final state of the last run, which has no result if an exception ended it."""
     try:
         journal = read_journal(journal_of(folder / "latest"))
-    except (OSError, RaftfleetError):
+    except OSError, RaftfleetError:
         return series
     return replace(series, final=judge(journal).ending.final)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -13,7 +13,6 @@ if TYPE_CHECKING:
 
 __all__ = ["unsupported_options"]
 
-_Command = TypeVar("_Command", bound="Callable[..., Any]")
 
 _FILES: Final = (
     "not supported, because files are copied over the host's existing SSH connection",
@@ -42,7 +41,9 @@ _UNSUPPORTED: Final[tuple[tuple[tuple[str, ...], bool, tuple[str, str]], ...]] =
 )
 
 
-def unsupported_options(command: _Command) -> _Command:
+def unsupported_options[Command: Callable[..., Any]](
+    command: Command,
+) -> Command:
     """Add Ansible options that raftfleet does not support, such as `--step`, to a command.
 
     They are hidden from `--help`. Using one raises an error that suggests an alternative.

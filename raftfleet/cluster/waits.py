@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from raftfleet.errors import InterruptedRun
 from raftfleet.journal import ProcessState, behind, disagreement, lag, watermarks
@@ -33,7 +33,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Failover", "Waits", "failover", "silent_nodes"]
 
-T = TypeVar("T")
 _FIRST_STATUS = 5.0
 _LEARNERS_LISTED = 2.0
 
@@ -455,7 +454,7 @@ class Waits:
     def _explained(self, problem: str) -> str:
         return joined([problem, self._cluster.recovery.unfinished])
 
-    def find(
+    def find[T](
         self,
         look: Callable[[ClusterState], T | None],
         what: str,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -41,5 +41,5 @@ class Violation(Protocol):
         """The nodes that cannot recover from it by themselves."""
 
 
-FindViolations: TypeAlias = "Callable[[Journal, Sequence[LogTally]], Sequence[Violation]]"
+type FindViolations = Callable[[Journal, Sequence[LogTally]], Sequence[Violation]]
 """Returns the latest drill's violations, given its journal and the log lines that are not in it yet."""

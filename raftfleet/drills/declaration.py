@@ -335,7 +335,7 @@ def _number(variables: Mapping[str, Any], name: str, default: float) -> float:
     given = variables.get(name, default)
     try:
         number = float(given)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         number = 0.0
     if not 0 < number < math.inf:
         raise UsageError(f"`{name}` must be a positive number of writes per second, not {given!r}")

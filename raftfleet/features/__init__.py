@@ -22,7 +22,7 @@ import enum
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.util.record import Record
 
@@ -54,8 +54,6 @@ FEATURES: Final = (
     "history",
 )
 """The directories of the features, in the order in which they start and are reported."""
-
-T = TypeVar("T")
 
 
 class Topic(enum.Enum):
@@ -93,12 +91,12 @@ def declarations() -> list[Feature]:
     return provided("", Feature)
 
 
-def provided(file: str, kind: type[T]) -> list[T]:
+def provided[T](file: str, kind: type[T]) -> list[T]:
     """Return the instances of ``kind`` that the features export from their file of this name."""
     return [item for item in _exports(file) if isinstance(item, kind)]
 
 
-def provided_classes(file: str, base: type[T]) -> list[type[T]]:
+def provided_classes[T](file: str, base: type[T]) -> list[type[T]]:
     """Return the subclasses of ``base`` that the features export from their file of this name."""
     return [item for item in _exports(file) if isinstance(item, type) and issubclass(item, base)]
 

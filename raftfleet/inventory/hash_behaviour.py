@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from .marked import MarkedDict, mark_of
 
 __all__ = ["Combine", "merged", "replaced"]
 
-Combine: TypeAlias = Callable[[Mapping[str, Any], Mapping[str, Any]], dict[str, Any]]
+type Combine = Callable[[Mapping[str, Any], Mapping[str, Any]], dict[str, Any]]
 
 
 def replaced(under: Mapping[str, Any], over: Mapping[str, Any]) -> dict[str, Any]:

@@ -181,7 +181,7 @@ def _literal(value: str, mark: Mark) -> Any:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", SyntaxWarning)
             return _marked(ast.literal_eval(value), mark)
-    except (ValueError, SyntaxError, MemoryError, RecursionError):
+    except ValueError, SyntaxError, MemoryError, RecursionError:
         return MarkedStr(value, mark)
 
 

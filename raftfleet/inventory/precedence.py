@@ -202,7 +202,7 @@ class _Assembly:
         priority = self._tree.groups[group].variables.get(_PRIORITY, 1)
         try:
             return int(priority)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             raise SourceError(
                 f"{_PRIORITY} of group {group!r} must be a whole number, not {priority!r}",
                 mark_of(priority),

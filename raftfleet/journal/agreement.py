@@ -6,7 +6,7 @@ A drill uses these functions to wait for convergence, and checks use them afterw
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from raftfleet.util.record import Record
 
@@ -40,7 +40,6 @@ __all__ = [
     "watermarks",
 ]
 
-V = TypeVar("V")
 
 _NO_INDEX = -1
 """The catch-up target of a dynamic Raft group whose nodes report no log index."""
@@ -357,7 +356,7 @@ def _describe_all(views: Mapping[str, GroupStatus | None]) -> str:
     return "; ".join(f"{name} {describe_status(status)}" for name, status in views.items())
 
 
-def minority(views: Mapping[str, V]) -> tuple[str, ...]:
+def minority[V](views: Mapping[str, V]) -> tuple[str, ...]:
     """Return the nodes whose value differs from the majority's, or () if there is no majority."""
     for common in views.values():
         others = tuple(name for name, view in views.items() if view != common)
@@ -366,7 +365,7 @@ def minority(views: Mapping[str, V]) -> tuple[str, ...]:
     return ()
 
 
-def describe_views(views: Mapping[str, V], describe: Callable[[V], str]) -> str:
+def describe_views[V](views: Mapping[str, V], describe: Callable[[V], str]) -> str:
     """Describe the value that each node reports, as in "n3 sees X, n1 and n2 see Y".
 
     ``describe`` formats a value. Nodes that differ from the majority come first.

@@ -7,7 +7,7 @@ cannot be built without evidence.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -74,7 +74,7 @@ class UnknownClaim(_Outcome, frozen=True, tag="unknown"):
         return "not compared" if self.comparison else "not tested"
 
 
-Claim: TypeAlias = Holds | Violated | UnknownClaim
+type Claim = Holds | Violated | UnknownClaim
 
 
 def decide(

@@ -77,7 +77,7 @@ def encode(event: Event) -> bytes:
     try:
         line = _ENCODER.encode(event)
         return compacted(line) if isinstance(event, StateRecorded) else line
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return _ENCODER.encode(_plain(msgspec.to_builtins(event, enc_hook=_as_text)))
 
 

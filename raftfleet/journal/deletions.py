@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -18,7 +18,7 @@ __all__ = [
     "ReplicatedLog",
 ]
 
-Key: TypeAlias = tuple[str, str]
+type Key = tuple[str, str]
 """The kind and the name of an object, an account or a sequence."""
 
 

@@ -8,7 +8,7 @@ that are in sync.
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
@@ -34,7 +34,6 @@ __all__ = [
     "with_dynamic_groups",
 ]
 
-V = TypeVar("V")
 
 DYNAMIC: Final = "(dynamic)"
 """The value of the metric label `group` that stands for all dynamic Raft groups together."""
@@ -196,5 +195,5 @@ def _without_unreported(cluster_state: ClusterState, groups: Iterable[str]) -> C
     )
 
 
-def _except(by_group: Mapping[str, V], deleted: Collection[str]) -> dict[str, V]:
+def _except[V](by_group: Mapping[str, V], deleted: Collection[str]) -> dict[str, V]:
     return {group: value for group, value in by_group.items() if group not in deleted}

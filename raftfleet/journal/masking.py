@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -16,7 +16,6 @@ from .diagnosis import Diagnosis
 
 __all__ = ["masked_event", "masked_value"]
 
-S = TypeVar("S", bound=Struct)
 
 # Identifiers, such as node names and statuses, stay intact, because checks and metrics use them.
 _FREE_TEXT: Final = frozenset(
@@ -37,7 +36,7 @@ _FREE_TEXT_OF: Final[dict[type, str]] = {
 }
 
 
-def masked_event(event: S) -> S:
+def masked_event[S: Struct](event: S) -> S:
     """Return a journal event, or a part of one, with known secrets masked in its free text."""
     if not has_secrets():
         return event

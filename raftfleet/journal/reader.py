@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from itertools import chain, count, islice, pairwise
 from operator import eq, itemgetter
-from typing import TYPE_CHECKING, BinaryIO, NamedTuple, TypeVar, cast, overload
+from typing import TYPE_CHECKING, BinaryIO, NamedTuple, cast, overload
 
 import msgspec
 from msgspec.structs import replace
@@ -47,7 +47,6 @@ __all__ = [
 ]
 
 JOURNAL = "journal.jsonl"
-E = TypeVar("E", bound=Event)
 
 _LARGE = 32 * 2**20
 """In a journal of at least this many bytes, status polls, writes and reads are loaded on demand."""
@@ -159,7 +158,7 @@ class Journal(Record, frozen=True, dict=True):
             kinds.setdefault(type(event), []).append(event)
         return {kind: tuple(events) for kind, events in kinds.items()}
 
-    def of(self, kind: type[E]) -> tuple[E, ...]:
+    def of[E: Event](self, kind: type[E]) -> tuple[E, ...]:
         """Return all events of one kind, in order."""
         if kind.high_volume:
             return tuple(event for event in self.events if isinstance(event, kind))
@@ -407,7 +406,7 @@ def unpacked(data: bytes, file: Path) -> bytes:
         return data
     try:
         return gzip.decompress(data)
-    except (EOFError, zlib.error, gzip.BadGzipFile):
+    except EOFError, zlib.error, gzip.BadGzipFile:
         raise JournalError(
             f"{file} is damaged: it cannot be decompressed",
             hint="copy the file again from its source",

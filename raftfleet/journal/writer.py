@@ -9,7 +9,7 @@ import threading
 import time
 from collections import deque
 from contextlib import ExitStack, contextmanager, suppress
-from typing import TYPE_CHECKING, Self, TypeVar
+from typing import TYPE_CHECKING, Self
 
 import msgspec
 
@@ -36,8 +36,6 @@ __all__ = ["Recorder", "Wait"]
 
 _log = logging.getLogger(__name__)
 
-T = TypeVar("T")
-E = TypeVar("E", bound=Event)
 
 _LONGEST_REST = 0.25
 _STOP_CHECKED_EVERY = 1.0
@@ -181,7 +179,7 @@ class Recorder:
         finally:
             self._is_sparse = False
 
-    def record(self, event: E) -> E:
+    def record[E: Event](self, event: E) -> E:
         """Append an event, and return it with its sequence number and timestamps set.
 
         ``t`` and ``wall`` default to the current time. Raises `JournalError` after `close`.
@@ -238,7 +236,7 @@ class Recorder:
                 )
             )
 
-    def wait_for(
+    def wait_for[T](
         self,
         predicate: Callable[[ClusterState], T | None],
         *,
@@ -258,7 +256,7 @@ class Recorder:
                 wait.met, wait.last_seen = False, last_seen(self._cluster_state)
         return result
 
-    def until(
+    def until[T](
         self,
         predicate: Callable[[ClusterState], T | None],
         deadline: Deadline,
@@ -288,7 +286,7 @@ class Recorder:
         finally:
             self._flushing = False
 
-    def _stamped(self, event: E) -> E:
+    def _stamped[E: Event](self, event: E) -> E:
         now = self._clock.monotonic()
         t = event.t or now
         wall = event.wall or round(self._clock.wall() - (now - t), 3)

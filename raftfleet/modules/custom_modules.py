@@ -158,7 +158,7 @@ def _instantiate(module_class: type, make_error: MakeError, where: str = "") -> 
 def _error_factory(module_class: type, path: Path) -> MakeError:
     try:
         line = inspect.getsourcelines(module_class)[1]
-    except (OSError, TypeError):
+    except OSError, TypeError:
         line = 1
     return lambda message, hint: SourceError(message, _mark(path, line), hint=hint)
 

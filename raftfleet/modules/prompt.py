@@ -41,7 +41,7 @@ def has_terminal() -> bool:
     """Return whether standard input is a terminal that this process is allowed to read."""
     try:
         terminal = sys.stdin.fileno()
-    except (AttributeError, OSError, ValueError):  # stdin is closed or is not a file
+    except AttributeError, OSError, ValueError:  # stdin is closed or is not a file
         return False
     if not os.isatty(terminal):
         return False

@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 from collections import ChainMap
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
 __all__ = ["chain"]
 
-Value = TypeVar("Value")
 
-
-def chain(*tables: Mapping[str, Value]) -> Mapping[str, Value]:
+def chain[Value](*tables: Mapping[str, Value]) -> Mapping[str, Value]:
     """Return a combined view of the mappings. The first mapping that has a key wins.
 
     Lazily computed values are not evaluated until they are read.

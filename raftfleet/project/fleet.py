@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from contextlib import contextmanager, suppress
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import RaftfleetError, UsageError, nearest
 from raftfleet.util.messages import warn, warn_once
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from .clusters import InventoryCluster
     from .options import RunOptions
 
-Variables: TypeAlias = "dict[str, dict[str, Any]]"
+type Variables = dict[str, dict[str, Any]]
 """Templated variables by host."""
 
 __all__ = [

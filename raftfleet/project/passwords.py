@@ -169,7 +169,7 @@ def _ask(prompt: str, file_option: str) -> str:
     try:
         with warnings.catch_warnings(action="ignore", category=getpass.GetPassWarning):
             return getpass.getpass(prompt).rstrip("\r")
-    except (EOFError, OSError):
+    except EOFError, OSError:
         raise UsageError(
             f"the prompt `{prompt.rstrip(': ')}` received no input",
             hint=f"without a terminal, use `{file_option} FILE`",

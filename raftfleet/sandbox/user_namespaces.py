@@ -57,7 +57,7 @@ def _sysctl(name: str) -> int | None:
     """Return the value of a sysctl, or None if this kernel does not have it."""
     try:
         return int((_SYSCTL_ROOT / name.replace(".", "/")).read_text(encoding="ascii"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

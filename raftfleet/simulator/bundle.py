@@ -11,7 +11,6 @@ from __future__ import annotations
 import importlib.util
 import io
 import marshal
-import sys
 import zipfile
 from functools import cache
 from pathlib import Path
@@ -38,9 +37,6 @@ EPOCH = (1980, 1, 1, 0, 0, 0)
 MODE = 0o100644 << 16
 UNCHECKED = (1).to_bytes(4, "little")
 """The .pyc flags for hash-based bytecode that is not checked against its source (PEP 552)."""
-_MARSHAL = 2 if sys.version_info < (3, 14) else 5
-"""The oldest marshal version that can store this Python's code. Version 2 keeps the output of older
-releases reproducible, but cannot store the constant slices of Python 3.14."""
 
 
 @cache
@@ -72,6 +68,4 @@ def _bytecode(name: str, source: bytes) -> bytes:
     """Compile Python source to a .pyc file."""
     code = compile(source, name, "exec", dont_inherit=True)
     checksum = importlib.util.source_hash(source)
-    return b"".join(
-        [importlib.util.MAGIC_NUMBER, UNCHECKED, checksum, marshal.dumps(code, _MARSHAL)]
-    )
+    return b"".join([importlib.util.MAGIC_NUMBER, UNCHECKED, checksum, marshal.dumps(code)])

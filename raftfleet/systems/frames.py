@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Protocol, TypeAlias, runtime_checkable
+from typing import Protocol, runtime_checkable
 
 from .protocol import Access
 
 __all__ = ["Exchange", "FramedAccess"]
 
-Exchange: TypeAlias = Callable[[bytes], bytes]
+type Exchange = Callable[[bytes], bytes]
 """A function that sends one request on a connection, and returns the response."""
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -13,12 +13,11 @@ if TYPE_CHECKING:
 
 __all__ = ["Listener"]
 
-NodeT = TypeVar("NodeT")
 """Always `raftfleet.systems.protocol.Node`. Importing that class here would create a cycle."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class Listener(Generic[NodeT]):
+class Listener[NodeT]:
     """Where a product accepts one messaging protocol. `System.messaging` maps client names to these.
 
     Attributes:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import time
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 from raftfleet.errors import TaskError
 from raftfleet.util.reasons import Cause, Reason
@@ -116,9 +116,6 @@ __all__ = [
     "Writes",
     "needed",
 ]
-
-
-Part = TypeVar("Part")
 
 
 class Recording(Protocol):
@@ -254,7 +251,7 @@ PARTS = ("writes", "store", "digests", "listing", "peers", "membership", "logs",
 """The optional adapter components that raftfleet lists as missing if they are not implemented."""
 
 
-def needed(part: Part | None, name: str, system: System) -> Part:
+def needed[Part](part: Part | None, name: str, system: System) -> Part:
     """Return ``part``, an optional adapter component that a task requires.
 
     Raises `TaskError` if ``part`` is None, which means that the adapter does not implement it.

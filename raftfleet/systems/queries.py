@@ -6,7 +6,7 @@ A query's text is sent verbatim. The caller must quote any values in it.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from raftfleet.journal.values import Interval
@@ -114,8 +114,8 @@ class ProgramQuery:
     port: int = 0
 
 
-Query: TypeAlias = HttpQuery | TcpQuery | ProgramQuery
-Request: TypeAlias = HttpQuery | TcpQuery
+type Query = HttpQuery | TcpQuery | ProgramQuery
+type Request = HttpQuery | TcpQuery
 """A request of the load generator. All requests to one node use the same port and protocol."""
 
 

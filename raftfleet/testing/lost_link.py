@@ -6,7 +6,7 @@ are missing, so checks must not report any new violation for the rewritten journ
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -32,7 +32,6 @@ _BACK = 0.05
 _RENEWED = 2.0
 """The interval in seconds at which an unchanged node status is written to the journal again."""
 
-E = TypeVar("E", bound=ev.Event)
 
 _PROCESS_EVENTS = (
     ev.NodeExited,

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 from concurrent.futures import FIRST_COMPLETED, wait
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.transport.fleet import FORKS
@@ -32,10 +32,8 @@ SILENT_HOST_TIMEOUT: Final = 1.0
 _SLOWDOWN_FACTOR: Final = 3
 _POLL_INTERVAL: Final = 0.1
 
-T = TypeVar("T")
 
-
-def ask_all(
+def ask_all[T](
     hosts: Sequence[str],
     reach: Callable[[str], object],
     ask: Callable[[str], T],

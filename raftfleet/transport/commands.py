@@ -8,7 +8,7 @@ import threading
 import time
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.transport import files, shell
@@ -38,7 +38,6 @@ if TYPE_CHECKING:
 
 __all__ = ["CommandTransport"]
 
-T = TypeVar("T")
 _NO_TERMINAL = re.compile(r"sudo: .*\btty\b", re.IGNORECASE)
 _CLOCK = SystemClock()
 _NO_PASSWORD = Password()
@@ -92,7 +91,7 @@ class CommandTransport(abc.ABC):
             lambda: self._perform(command, BytesFeed(stdin), out, timeout, capture=out)
         )
 
-    def _with_terminal_if_required(self, call: Callable[[], T]) -> T:
+    def _with_terminal_if_required[T](self, call: Callable[[], T]) -> T:
         """Make a call again if sudo has just turned out to need a terminal (`Defaults requiretty`)."""
         had_terminal = self._sudo_needs_terminal
         try:

@@ -93,7 +93,7 @@ class _TransferJob(Record):
                 done = once(attempt)
             except _InterruptedError as error:
                 last_error = error.error
-            except (HostKeyError, AuthenticationError):
+            except HostKeyError, AuthenticationError:
                 raise
             except UnreachableError as error:
                 if last_error is None:

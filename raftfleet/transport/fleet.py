@@ -7,7 +7,7 @@ import functools
 import queue
 import sys
 import threading
-from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol, Self
 
 from raftfleet.errors import UsageError
 from raftfleet.transport.local import LocalTransport
@@ -29,7 +29,6 @@ __all__ = ["FORKS", "Fleet", "FleetProgress", "make_transport"]
 _SSH = "raftfleet.transport.ssh"
 FORKS = 20
 CLOSE_TIMEOUT = 5.0  # seconds to wait for running calls when a fleet is closed
-T = TypeVar("T")
 
 
 def make_transport(host_name: str, options: SshOptions | LocalOptions) -> Transport:
@@ -95,7 +94,7 @@ class Fleet:
                 self._transports[host] = self._make(host, self._options[host])
             return self._transports[host]
 
-    def each(
+    def each[T](
         self, hosts: Iterable[str], function: Callable[[Transport], T]
     ) -> Iterator[tuple[str, T | Exception]]:
         """Call ``function(transport)`` for each host in parallel, and yield (host, result) pairs.
@@ -162,7 +161,7 @@ def _close(transports: list[Transport], forks: int) -> None:
     parallel_map(lambda transport: transport.close(), transports, limit=forks)
 
 
-def _collected(
+def _collected[T](
     futures: dict[concurrent.futures.Future[T], str],
 ) -> Iterator[tuple[str, T | Exception]]:
     # as_completed would wait forever for a call that was cancelled before it started.

@@ -149,7 +149,7 @@ def _upstream(client: socket.socket, channel: Channel) -> bool:
                     return False
                 data = data[sent:]
         channel.shutdown_write()
-    except (OSError, EOFError):
+    except OSError, EOFError:
         return False
     return True
 

@@ -148,7 +148,7 @@ def bare_key(certificate: bytes) -> bytes | None:
     text = f"{kind} ".encode() + base64.b64encode(certificate)
     try:
         identity = serialization.load_ssh_public_identity(text)
-    except (ValueError, UnsupportedAlgorithm):
+    except ValueError, UnsupportedAlgorithm:
         return None
     if not isinstance(identity, serialization.SSHCertificate):
         return None

@@ -290,7 +290,7 @@ class _Process:
                 self._sudo.answer(ending, deadline)
             ending.supply(BytesFeed(b""))
             ending.drive(deadline)
-        except (TaskError, OSError):  # sudo did not accept the password
+        except TaskError, OSError:  # sudo did not accept the password
             return False
         finally:
             ending.close()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import paramiko
 from paramiko.buffered_pipe import BufferedPipe, PipeTimeout
@@ -145,4 +145,4 @@ class MultiplexedChannel:
         self.deliver(frames.CLOSE)
 
 
-Channel: TypeAlias = paramiko.Channel | MultiplexedChannel
+type Channel = paramiko.Channel | MultiplexedChannel

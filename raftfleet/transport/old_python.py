@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import threading
 import zlib
 from functools import cache
 from typing import Final
@@ -25,11 +24,6 @@ exit {NO_PYTHON_STATUS}
 """A command that runs the program in its `program_input`. Send further input only after its first output."""
 
 _CONVERTED: Final = DiskCache(__file__)
-_PARSING: Final = threading.Lock()
-"""Serialises parsing, which is not thread-safe before Python 3.11.8.
-
-Concurrent calls occasionally fail with "AST constructor recursion depth mismatch".
-"""
 
 
 class _Downgrader(ast.NodeTransformer):
@@ -47,7 +41,7 @@ class _Downgrader(ast.NodeTransformer):
         return ast.copy_location(ast.Assign([node.target], node.value), node)
 
     def visit_JoinedStr(self, node: ast.JoinedStr) -> ast.AST:
-        # Early releases of Python 3.12 and 3.13 unparse f-strings with nested quotes of one kind.
+        # `ast.unparse` may nest quotes of one kind in an f-string, which needs Python 3.12.
         template, values = "", list[ast.expr]()
         for part in node.values:
             if isinstance(part, ast.FormattedValue):
@@ -72,10 +66,9 @@ def program_input(program: str) -> bytes:
 @cache
 def for_old_python(program: str) -> str:
     """Return a script's source without type annotations, so that Python 3.6 can run it."""
-    with _PARSING:
-        converted: str | None = _CONVERTED.get(program)
-        if converted is None:
-            tree = _Downgrader().visit(ast.parse(program))
-            converted = ast.unparse(ast.fix_missing_locations(tree))
-            _CONVERTED.set(program, converted)
+    converted: str | None = _CONVERTED.get(program)
+    if converted is None:
+        tree = _Downgrader().visit(ast.parse(program))
+        converted = ast.unparse(ast.fix_missing_locations(tree))
+        _CONVERTED.set(program, converted)
     return converted

@@ -133,7 +133,7 @@ class ResumableRunner:
             recorded = _recorded(command, token, len(stdin), since, self._delivered)
             try:
                 outcome = _read_result(self._run(recorded, deadline.left, stdin), token)
-            except (HostKeyError, AuthenticationError):
+            except HostKeyError, AuthenticationError:
                 raise
             except UnreachableError as error:
                 if lost is not None:

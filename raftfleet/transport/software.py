@@ -20,7 +20,7 @@ PYTHON_VARIABLE: Final = "RAFTFLEET_PYTHON"
 _INTERPRETERS: Final = (
     "/usr/bin/python3",
     "python3",
-    *(f"python3.{minor}" for minor in range(14, 5, -1)),
+    *(f"python3.{minor}" for minor in range(15, 5, -1)),
     "/usr/libexec/platform-python",
     "python",
 )

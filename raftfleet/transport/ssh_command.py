@@ -12,7 +12,7 @@ import secrets
 import threading
 import time
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import paramiko
 
@@ -45,7 +45,6 @@ __all__ = ["SshCommand"]
 RESPONSE_TIMEOUT = 2.0  # seconds for the host to start the script that kills a command
 END_TIMEOUT = 5.0  # seconds for that script: SIGTERM, 0.5 s, SIGKILL, plus a margin for a busy host
 _LONGEST_END = 60.0  # seconds to which both are extended for a slow host
-T = TypeVar("T")
 _CLOCK = SystemClock()
 _READ_SIZE = (
     2 * 1024 * 1024
@@ -188,7 +187,7 @@ class SshCommand:
         while channel.recv_stderr_ready():
             err.feed(self._guarded(lambda: channel.recv_stderr(_READ_SIZE), b""))
 
-    def _guarded(self, use: Callable[[], T], fallback: T) -> T:
+    def _guarded[T](self, use: Callable[[], T], fallback: T) -> T:
         """Return the result of the SSH channel operation ``use``, or ``fallback`` if it fails.
 
         An SSH protocol error also aborts the connection.
@@ -299,7 +298,7 @@ class SshCommand:
             self._run_ending(command, output)
         except (ConnectionLostError, Refused, TimeoutError) as error:
             self._link.wire.abort(str(error) or "the host did not answer in time")
-        except (TaskError, OSError):  # sudo did not accept the password
+        except TaskError, OSError:  # sudo did not accept the password
             return False
         return output.value() == b"gone\n"
 

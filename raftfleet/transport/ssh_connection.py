@@ -11,7 +11,7 @@ import math
 import threading
 import time
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import fabric
 import paramiko
@@ -39,7 +39,6 @@ SILENCE = 5.0  # seconds without a reply after which the peer is considered dead
 SESSION_RETRY_SECONDS = 0.5  # seconds to retry when a host refuses the only session
 SESSIONS = 8  # sshd allows 10 (MaxSessions); the other two are reserved for killing commands
 _PROHIBITED = 1  # RFC 4254, section 5.1
-T = TypeVar("T")
 
 # Without this handler every lost connection would print a traceback to the terminal.
 logging.getLogger("paramiko").addHandler(logging.NullHandler())
@@ -230,13 +229,13 @@ class SshConnection:
         """
         try:
             channel = self._transport.open_channel("session", timeout=timeout)
-        except (paramiko.SSHException, EOFError, OSError):
+        except paramiko.SSHException, EOFError, OSError:
             return False
         try:
             channel.exec_command(line)
             channel.shutdown_write()
             return channel.status_event.wait(timeout) and channel.exit_status == 0
-        except (paramiko.SSHException, EOFError, OSError):
+        except paramiko.SSHException, EOFError, OSError:
             return False
         finally:
             self.shut(channel)
@@ -291,7 +290,7 @@ class SshConnection:
             immediate=target is None,
         )
 
-    def _reply(self, request: Callable[[float], T], deadline: Deadline, *, immediate: bool) -> T:
+    def _reply[T](self, request: Callable[[float], T], deadline: Deadline, *, immediate: bool) -> T:
         """Call ``request`` with a timeout, and keep track of whether the host responds.
 
         If a healthy host replies immediately, 5 s without any data raises `ConnectionLostError`. A

@@ -14,11 +14,9 @@ from .deadline_socket import left
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from typing import TypeVar
 
     from raftfleet.transport.protocol import Tunnel
 
-    T = TypeVar("T")
 
 __all__ = ["TlsTunnel"]
 
@@ -60,7 +58,7 @@ class TlsTunnel:
             inner.close()
             raise
 
-    def _complete(self, step: Callable[[], T], timeout: float) -> T:
+    def _complete[T](self, step: Callable[[], T], timeout: float) -> T:
         """Repeat a TLS operation until it completes, moving data to and from the tunnel."""
         until = time.monotonic() + timeout
         while True:

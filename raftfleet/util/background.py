@@ -11,7 +11,7 @@ import threading
 import time
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, ParamSpec, Self, TypeVar
+from typing import TYPE_CHECKING, Self
 
 from raftfleet.util.clock import Clock, SystemClock
 
@@ -22,8 +22,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Background", "supervised", "with_supervisor"]
 
-P = ParamSpec("P")
-T = TypeVar("T")
 _log = logging.getLogger(__name__)
 _handlers: ContextVar[list[_Handler]] = ContextVar("supervisor")  # emptied when its block ends
 
@@ -43,7 +41,7 @@ def supervised(on_failure: _Handler) -> Iterator[None]:
         _handlers.set(outer)
 
 
-def with_supervisor(work: Callable[[], T]) -> Callable[[], T]:
+def with_supervisor[T](work: Callable[[], T]) -> Callable[[], T]:
     """Return a function that runs ``work`` inside the caller's `supervised` block, in any thread."""
     handlers = _handlers.get([])
 
@@ -75,7 +73,7 @@ class Background:
         self._errors: list[BaseException] = []
         self._undelivered: list[BaseException] = []
 
-    def start(self, work: Callable[P, object], *args: P.args, **kwargs: P.kwargs) -> Self:
+    def start[**P](self, work: Callable[P, object], *args: P.args, **kwargs: P.kwargs) -> Self:
         """Call ``work`` in a new thread of the group, and return the group."""
         run = with_supervisor(lambda: self.call(work, *args, **kwargs))
         thread = threading.Thread(target=run, name=self._name, daemon=True)
@@ -84,7 +82,7 @@ class Background:
             self._threads = [*filter(threading.Thread.is_alive, self._threads), thread]
         return self
 
-    def call(self, work: Callable[P, object], *args: P.args, **kwargs: P.kwargs) -> None:
+    def call[**P](self, work: Callable[P, object], *args: P.args, **kwargs: P.kwargs) -> None:
         """Call ``work`` in the current thread, such as a pool's. Its error is the group's error."""
         try:
             work(*args, **kwargs)
@@ -96,7 +94,7 @@ class Background:
             else:
                 self._undelivered.append(error)
 
-    def repeat(
+    def repeat[**P](
         self, interval: float, step: Callable[P, object], *args: P.args, **kwargs: P.kwargs
     ) -> Self:
         """Call ``step`` in a new thread now, and ``interval`` seconds after each call has returned."""

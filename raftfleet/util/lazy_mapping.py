@@ -4,17 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import cached_property
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 __all__ = ["LazyMapping"]
 
-V = TypeVar("V")
 
-
-class LazyMapping(Mapping[str, V]):
+class LazyMapping[V](Mapping[str, V]):
     """The mapping that ``build`` returns when it is first needed.
 
     Tables to which features contribute cannot be built on import, because the features import the

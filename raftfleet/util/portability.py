@@ -141,7 +141,7 @@ def process_start(pid: int) -> str:
         return ""
     try:
         os.kill(pid, 0)
-    except (ProcessLookupError, OverflowError):
+    except ProcessLookupError, OverflowError:
         return ""
     except PermissionError:
         pass  # another user's process

@@ -13,7 +13,7 @@ from collections import deque
 from concurrent.futures import Executor, Future, wait
 from contextlib import contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.util.background import with_supervisor
 from raftfleet.util.portability import unpin_thread
@@ -31,10 +31,7 @@ __all__ = [
     "submit",
 ]
 
-T = TypeVar("T")
-Item = TypeVar("Item")
-Error = TypeVar("Error", bound=Exception)
-_Inbox: TypeAlias = "queue.SimpleQueue[Callable[[_Inbox], None] | None]"
+type _Inbox = queue.SimpleQueue[Callable[[_Inbox], None] | None]
 
 _IDLE_SECONDS: Final = 6.0
 _lock = threading.RLock()
@@ -50,7 +47,7 @@ class ThreadPool(Executor):
         self._workers = 0
         self._finished = threading.Condition(_lock)
 
-    def submit(self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
+    def submit[T](self, fn: Callable[..., T], /, *args: Any, **kwargs: Any) -> Future[T]:
         """Schedule a call, and return its future."""
         future: Future[T] = Future()
         with _lock:
@@ -95,7 +92,7 @@ class ThreadPool(Executor):
                     future.set_exception(error)
 
 
-def parallel_map(
+def parallel_map[Item, T](
     work: Callable[[Item], T], items: Iterable[Item], *, limit: int | None = None
 ) -> list[T]:
     """Call ``work`` for all items in parallel, at most ``limit`` at a time, and return the results.
@@ -114,7 +111,7 @@ def parallel_map(
     return [future.result() for future in futures]
 
 
-def parallel_dict(
+def parallel_dict[Item, T](
     work: Callable[[Item], T], keys: Iterable[Item], *, limit: int | None = None
 ) -> dict[Item, T]:
     """Run `parallel_map`, and return the results by key."""
@@ -122,7 +119,9 @@ def parallel_dict(
     return dict(zip(keys, parallel_map(work, keys, limit=limit), strict=True))
 
 
-def catching(expected: type[Error], work: Callable[[Item], T]) -> Callable[[Item], T | Error]:
+def catching[Error: Exception, Item, T](
+    expected: type[Error], work: Callable[[Item], T]
+) -> Callable[[Item], T | Error]:
     """Wrap ``work`` for a parallel map, so that it returns an ``expected`` error as its result."""
 
     def attempt(item: Item) -> T | Error:
@@ -134,7 +133,7 @@ def catching(expected: type[Error], work: Callable[[Item], T]) -> Callable[[Item
     return attempt
 
 
-def submit(name: str, work: Callable[..., T], *args: Any) -> Future[T]:
+def submit[T](name: str, work: Callable[..., T], *args: Any) -> Future[T]:
     """Start a single call that its caller can abandon, for example after a timeout.
 
     Only the future receives the call's error. Use `Background` if nobody reads the result.
@@ -143,7 +142,7 @@ def submit(name: str, work: Callable[..., T], *args: Any) -> Future[T]:
 
 
 @contextmanager
-def alongside(work: Callable[[], T]) -> Iterator[Future[T]]:
+def alongside[T](work: Callable[[], T]) -> Iterator[Future[T]]:
     """Run ``work`` in a thread during the block. Wait for it as the block ends, and raise its error."""
     with ThreadPool(1, threading.current_thread().name) as pool:
         yield (future := pool.submit(work))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import threading
-from typing import TYPE_CHECKING, Final, Protocol, TypeVar
+from typing import TYPE_CHECKING, Final, Protocol
 
 from raftfleet.util.clock import Clock, Deadline, SystemClock
 
@@ -13,7 +13,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Stop", "attempts", "sleep", "wait_until"]
 
-T = TypeVar("T")
 _CHECK_STOP_EVERY: Final = 0.1
 _SYSTEM_CLOCK: Final = SystemClock()
 
@@ -56,7 +55,7 @@ def attempts(
             return
 
 
-def wait_until(
+def wait_until[T](
     condition: Callable[[], T],
     timeout: float,
     interval: float,

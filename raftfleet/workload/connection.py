@@ -11,7 +11,7 @@ from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import replace
 from pathlib import Path
 from queue import SimpleQueue
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import raftfleet
 from raftfleet.errors import RaftfleetError
@@ -33,7 +33,6 @@ __all__ = ["BaseConnection", "ClientError", "Connector", "describe_error"]
 
 _log = logging.getLogger(__name__)
 
-T = TypeVar("T")
 
 _TIMEOUTS_PER_CALL: Final = 3
 """A call is abandoned after this many timeouts, because a client may try several servers in turn."""
@@ -142,7 +141,7 @@ class _ClientThread:
             target = replace(target, route=self.via.route)
         Background(f"client of {target.name}").start(self._run, connector, target)
 
-    def submit(self, call: Callable[[Any], T]) -> Future[T]:
+    def submit[T](self, call: Callable[[Any], T]) -> Future[T]:
         future: Future[T] = Future()
         self._calls.put((call, future))
         return future

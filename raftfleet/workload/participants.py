@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import ExitStack, contextmanager, nullcontext
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
@@ -126,9 +126,6 @@ class Producer(Participant):
         raise NotImplementedError
 
 
-P = TypeVar("P", bound=Participant)
-
-
 class Participants(Participant):
     """Passes each call on to all participants of a drill."""
 
@@ -139,7 +136,7 @@ class Participants(Participant):
         """Add a participant after the others."""
         self._all.append(participant)
 
-    def find(self, kind: type[P]) -> P | None:
+    def find[P: Participant](self, kind: type[P]) -> P | None:
         """Return the participant of this class, for a task of its feature."""
         return next((each for each in self._all if isinstance(each, kind)), None)
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from contextlib import suppress
-from os.path import commonprefix
 from typing import TYPE_CHECKING
 
 from raftfleet.errors import JournalError
@@ -14,6 +13,7 @@ from raftfleet.journal.load_events import LoadSampled, LoadStarted
 from raftfleet.journal.reader import journal_of, parse_journal, unpacked
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import AccessError, needed
+from raftfleet.util.prefixes import common_prefix
 from raftfleet.util.record import Record
 
 from .client import WriteClient
@@ -146,7 +146,7 @@ def _residue_of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[
     for unclear in (False, True):
         both = [*registers[unclear], *prefixes[unclear]]
         if both:
-            shared = commonprefix(both)  # noqa: RUF071 - names, not paths
+            shared = common_prefix(both)
             created = [
                 key
                 for prefix in prefixes[unclear]

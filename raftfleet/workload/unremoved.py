@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Protocol, TypeVar, cast
+from typing import TYPE_CHECKING, Protocol, cast
 
 from raftfleet.errors import JournalError
 from raftfleet.journal import finished_runs
@@ -32,10 +32,7 @@ class _Removed(Protocol):
     def reason(self) -> str: ...
 
 
-E = TypeVar("E", bound="Event")
-
-
-def unremoved(
+def unremoved[E: Event](
     runs: Path, created: Sequence[type[E]], removed: type[Event]
 ) -> Iterator[tuple[str, Journal, E]]:
     """Find the test data, such as keys or topics, that earlier runs created and did not delete.

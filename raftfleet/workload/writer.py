@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import heapq
 from abc import ABC, abstractmethod
-from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.systems.client import Client
@@ -23,8 +23,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Missed", "Schedule", "Write", "Writer", "outcome_name"]
 
-
-C = TypeVar("C", bound=Client)
 
 _REPORT_AFTER = 1.0
 """While writes are being skipped, the journal is updated after at most this many seconds."""
@@ -133,7 +131,7 @@ class Write(NamedTuple):
     sent: float
 
 
-class Writer(ABC, Generic[C]):
+class Writer[C: Client](ABC):
     """Sends writes through `Client` objects at a fixed rate. It can be stopped and started again.
 
     At most ``most`` writes are in flight. Each write uses the oldest idle client, and a further

@@ -92,7 +92,7 @@ def pid_of(host: SandboxHost, pid: int) -> int:
             ids = next(line for line in status.splitlines() if line.startswith("NSpid:")).split()
             if int(ids[-1]) == pid and (folder / "ns/pid").readlink() == space:
                 return int(folder.name)
-        except (OSError, StopIteration):
+        except OSError, StopIteration:
             continue
     raise LookupError(f"no process {pid} on {host.name}")
 

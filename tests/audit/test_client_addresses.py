@@ -34,7 +34,9 @@ def outcome(entries, results="open open open", reachable=()):
         )
 
     clients = SimpleNamespace(name="app", reach=lambda tried: [h in reachable for h, _ in tried])
-    probes = probe_client_addresses([*map(node, ("n1", "n2", "n3"), results.split())], clients)
+    probes = probe_client_addresses(
+        [*map(node, ("n1", "n2", "n3"), results.split(), strict=False)], clients
+    )
     facts = replace(cluster_facts("nats", {}, {}, {}), client_probes=probes)
     audit = evaluate(facts, rules_of("nats").only(lambda rule: rule.name == RULE))
     if audit.findings:

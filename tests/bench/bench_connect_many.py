@@ -62,7 +62,7 @@ def stubborn(target: SshOptions, bastion: SshOptions) -> None:
         try:
             with opened(bastion) as client:
                 plain(target, client)
-        except (EOFError, OSError, paramiko.SSHException):
+        except EOFError, OSError, paramiko.SSHException:
             if attempt == 1:
                 raise
         else:

@@ -8,7 +8,7 @@ import signal
 import time
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from raftfleet.cluster import Cluster
 from raftfleet.cluster.hosts.host_clocks import HostClocks
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from raftfleet.journal import Recorder
     from raftfleet.systems.protocol import Node
 
-E = TypeVar("E", bound=Event)
 
 TIMEOUT = 30.0
 """Seconds a test waits for what must come; the machine may be busy."""
@@ -41,7 +40,7 @@ def until(condition: Callable[[], object], what: str) -> None:
         time.sleep(0.01)
 
 
-def events_of(recorder: Recorder, kind: type[E]) -> list[E]:
+def events_of[E: Event](recorder: Recorder, kind: type[E]) -> list[E]:
     """Return what was recorded of a kind."""
     return [event for event in recorder.journal().events if isinstance(event, kind)]
 
@@ -136,10 +135,10 @@ class Bench:
             for i, port in enumerate(free_ports(count), 1)
         ]
 
-    def all(self, kind: type[E]) -> list[E]:
+    def all[E: Event](self, kind: type[E]) -> list[E]:
         return events_of(self.recorder, kind)
 
-    def only(self, kind: type[E]) -> E:
+    def only[E: Event](self, kind: type[E]) -> E:
         """Return the one event of a kind."""
         found = self.all(kind)
         assert len(found) == 1, found

@@ -184,7 +184,7 @@ class ClientLoop:
             asked = time.monotonic()
             try:
                 term = member.led()
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 member.close()
                 before = asked
                 continue

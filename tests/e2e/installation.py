@@ -25,10 +25,14 @@ def source_of(origin: str, folder: Path) -> str:
     return str(wheel)
 
 
+def pipx_directories(folder: Path) -> dict[str, str]:
+    """Return the environment variables that keep pipx's files below ``folder``."""
+    return {"PIPX_HOME": str(folder / "pipx"), "PIPX_BIN_DIR": str(folder / "bin")}
+
+
 def install(command: str, source: str, folder: Path) -> Path:
     """Run a pipx command for ``source`` below ``folder``, and return the directory of its programs."""
     need("pipx")
     package = f"raftfleet[clients] @ {source}" if "://" in source else f"{source}[clients]"
-    directories = {"PIPX_HOME": str(folder / "pipx"), "PIPX_BIN_DIR": str(folder / "bin")}
-    execute(f"{command} {shlex.quote(package)}", folder, **directories)
+    execute(f"{command} {shlex.quote(package)}", folder, **pipx_directories(folder))
     return folder / "bin"

@@ -28,11 +28,10 @@ from .test_drills import new_run, until_event
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from typing import TypeAlias
 
     from .conftest import Fleet
 
-    Proxied: TypeAlias = tuple[Fleet, dict[str, str]]
+    type Proxied = tuple[Fleet, dict[str, str]]
 
 pytestmark = pytest.mark.hosts
 

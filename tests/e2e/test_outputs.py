@@ -68,7 +68,7 @@ def live_metrics(port: int) -> Values:
     """Return the live metrics that the tests need, or nothing if the port is closed."""
     try:
         page = fetch(f"http://127.0.0.1:{port}/metrics")
-    except (OSError, HTTPException):
+    except OSError, HTTPException:
         return {}
     return values(b"".join(re.findall(rb"(?m)^raftfleet_(?:build|drill|raft_has)_.*\n", page)))
 

@@ -12,10 +12,10 @@ import pytest
 
 import raftfleet
 
-from .installation import GIT_URL, install, source_of
+from .installation import GIT_URL, install, pipx_directories, source_of
 from .pages import execute, with_options
 from .test_attach import allow, documented_rights, members  # noqa: F401 - a fixture
-from .test_readme import ACCEPTED, AUDIT, DRILL, HISTORY, INIT, PLAN
+from .test_readme import ACCEPTED, AUDIT, DRILL, HISTORY, INIT, INSTALL, PLAN
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
 PREVIOUS_VERSION, PREVIOUS_COMMIT = "1.5.0", "197f308a"
-UPGRADE = "pipx install --force"
 EXPORT = "--textfile-dir metrics"
 ANSIBLE_CFG = "[defaults]\ninventory = hosts\n[ssh_connection]\nssh_common_args = -F ../ssh_config"
 
@@ -52,7 +51,7 @@ def test_runs_history_metrics_and_inventories_continue(
     (plain / "ansible.cfg").write_text(ANSIBLE_CFG.replace("inventory = hosts\n", ""))
     (project / "ansible.cfg").write_text(ANSIBLE_CFG)
     (project / "hosts").write_text("[etcd]\nn[1:3]\n")
-    binaries = install(UPGRADE, f"{GIT_URL}@{PREVIOUS_COMMIT}", tmp_path)
+    binaries = install("pipx install", f"{GIT_URL}@{PREVIOUS_COMMIT}", tmp_path)
     path = f"{binaries}:{os.environ['PATH']}"
     run = partial(execute, folder=plain, PATH=path)
     in_project = partial(execute, folder=project, PATH=path)
@@ -64,7 +63,8 @@ def test_runs_history_metrics_and_inventories_continue(
     in_project("raftfleet init")
     assert (project / "raftfleet.yml").exists()
 
-    install(UPGRADE, source_of(origin, tmp_path), tmp_path)
+    execute("pipx uninstall raftfleet", tmp_path, **pipx_directories(tmp_path))
+    install(INSTALL.removesuffix("'.[clients]'"), source_of(origin, tmp_path), tmp_path)
 
     assert raftfleet.__version__ in run("raftfleet --version").text
     report = json.loads(run(f"raftfleet report --json {old}").text)

@@ -11,6 +11,7 @@ from tests.requirements import need
 
 from .conftest import REPOSITORY, SOAK, only_in_soak
 from .daemon import Serving
+from .installation import pipx_directories
 from .pages import commands, execute, start, with_options
 from .test_attach import HOSTS, allow, documented_rights, members  # noqa: F401 - a fixture
 from .test_existing_cluster import on
@@ -51,7 +52,7 @@ def test_the_installed_package_has_the_files_of_the_demo(tmp_path: Path) -> None
     """The demo ends after it has read its inventory. test_tutorial.py runs its drills."""
     need("pipx")
     binaries = tmp_path / "bin"
-    execute(INSTALL, REPOSITORY, PIPX_HOME=str(tmp_path / "pipx"), PIPX_BIN_DIR=str(binaries))
+    execute(INSTALL, REPOSITORY, **pipx_directories(tmp_path))
     demo = with_options(f"{binaries}/{DEMO}", "-e etcd_binary=./missing  # exits with 5")
     assert "this machine is missing `./missing`" in execute(demo, tmp_path).text
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from grafana_foundation_sdk.builders import (
     barchart,
@@ -41,9 +41,9 @@ _HUES = {
 Grafana's palettes include green, yellow, orange and red, which stand for results here.
 """
 _NAMES = {rf"/^(.* |){drill}( .*|)$/": f"$1{name}$2" for name, drill in DRILL_ALIASES.items()}
-Look: TypeAlias = "tuple[str, str]"
+type Look = tuple[str, str]
 """The text and the colour that replace a value."""
-Targets: TypeAlias = "dict[str, str]"
+type Targets = dict[str, str]
 """PromQL queries, keyed by their legend format."""
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import re
 from contextlib import closing
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
@@ -56,7 +56,7 @@ if TYPE_CHECKING:
 
     from raftfleet.journal import Journal
 
-Show: TypeAlias = "Callable[..., dict[str, Any]]"
+type Show = Callable[..., dict[str, Any]]
 OVERVIEW, CLUSTER, DETAILS = "raftfleet", "raftfleet-cluster", "raftfleet-details"
 TILES = ("Failing", "Critical findings", "Not reporting", "Overdue", "Slower")
 MORNING = scrape_time(LAST_NIGHT) + 7 * 3600

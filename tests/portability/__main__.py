@@ -1,4 +1,4 @@
-"""Run tests with other versions of Python, of the dependencies and of hosts: `make portability`.
+"""Run tests with other versions of the dependencies and of hosts: `make portability`.
 
 The arguments select checks, and the default is all of them. The environments are kept in
 `.venv/portability/`.
@@ -48,11 +48,9 @@ def conda_python(version: str) -> Path:
     return prefix
 
 
-def passes_in_new_venv(
-    name: str, python: str | Path, requirements: list[str], tests: tuple[str, ...] = TESTS
-) -> bool:
+def passes_in_new_venv(name: str, requirements: list[str], tests: tuple[str, ...] = TESTS) -> bool:
     venv = ENVIRONMENTS / name
-    subprocess.run([python, "-m", "venv", "--clear", venv], check=True)
+    subprocess.run([sys.executable, "-m", "venv", "--clear", venv], check=True)
     install = [venv / "bin/python", "-m", "pip", "install", "-q", "-e", f"{REPOSITORY}[{EXTRAS}]"]
     subprocess.run([*install, *requirements, *TEST_TOOLS], check=True)
     return passes(venv / "bin/python", *tests)
@@ -73,20 +71,12 @@ def passes_on_hosts(kind: str) -> bool:
 
 CHECKS = {
     "lower-bounds": lambda: passes_in_new_venv(
-        "lower-bounds", sys.executable, [line.replace(">=", "==") for line in DEPENDENCIES]
+        "lower-bounds", [line.replace(">=", "==") for line in DEPENDENCIES]
     ),
-    "python-3.13": lambda: passes_in_new_venv("3.13", conda_python("3.13") / "bin/python", []),
-    "python-3.14": lambda: passes_in_new_venv("3.14", conda_python("3.14") / "bin/python", []),
     "ansible-oldest": lambda: passes_in_new_venv(
-        "ansible-oldest",
-        sys.executable,
-        [line.replace(">=", "==") for line in ANSIBLE],
-        ANSIBLE_TESTS,
+        "ansible-oldest", [line.replace(">=", "==") for line in ANSIBLE], ANSIBLE_TESTS
     ),
-    # pip selects the newest release that the interpreter supports.
-    "ansible-newest": lambda: passes_in_new_venv(
-        "ansible-newest", conda_python("3.14") / "bin/python", ANSIBLE, ANSIBLE_TESTS
-    ),
+    "ansible-newest": lambda: passes_in_new_venv("ansible-newest", ANSIBLE, ANSIBLE_TESTS),
     "hosts-3.6": lambda: passes(
         sys.executable,
         "tests/e2e/test_old_host_python.py",

@@ -106,7 +106,9 @@ def constant_docstrings(module: ModuleType, class_name: str = "") -> dict[str, s
     for statement, following in itertools.pairwise(body):
         match statement, following:
             case (
-                ast.AnnAssign(target=ast.Name(name)) | ast.Assign(targets=[ast.Name(name)]),
+                ast.AnnAssign(target=ast.Name(name))
+                | ast.Assign(targets=[ast.Name(name)])
+                | ast.TypeAlias(ast.Name(name)),
                 ast.Expr(ast.Constant(str(text))),
             ):
                 docstrings[name] = inspect.cleandoc(text)

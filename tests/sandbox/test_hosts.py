@@ -137,7 +137,7 @@ def status_of_all(trio: Sandbox, name: str, field: str) -> dict[str, int]:
     for pid in pids:
         try:
             text = (trio.host(name).root / "proc" / pid / "status").read_text()
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             continue  # the session of an earlier test, just ending
         match = re.search(rf"^{field}:\s*([0-9a-f]+)$", text, re.MULTILINE)
         assert match is not None

@@ -44,7 +44,11 @@ def defined_names(statement: ast.stmt) -> list[str]:
             return [alias.asname or alias.name.partition(".")[0] for alias in aliases]
         case ast.FunctionDef(name) | ast.AsyncFunctionDef(name) | ast.ClassDef(name):
             return [name]
-        case ast.Assign([ast.Name(name)]) | ast.AnnAssign(ast.Name(name)):
+        case (
+            ast.Assign([ast.Name(name)])
+            | ast.AnnAssign(ast.Name(name))
+            | ast.TypeAlias(ast.Name(name))
+        ):
             return [name]
         case ast.Assign([ast.Tuple(names)]) if all(isinstance(n, ast.Name) for n in names):
             return [name.id for name in names]

@@ -42,7 +42,7 @@ class Usage:
 
     def lowest(self, other: Usage) -> Usage:
         """Return the lower value of each resource."""
-        return Usage(*map(min, astuple(self), astuple(other)))
+        return Usage(*map(min, astuple(self), astuple(other), strict=False))
 
     def __str__(self) -> str:
         return f"{self.handles:g} descriptors, {self.threads:g} threads, {self.memory:.1f} MiB"

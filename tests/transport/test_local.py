@@ -42,6 +42,8 @@ def test_no_file_descriptors_are_leaked(local: Transport, tmp_path: Path) -> Non
         local.put(b"x", PurePosixPath(tmp_path / "f"), mode=0o600, timeout=TIMEOUT)
         with local.open(Command("echo x; sleep 600"), timeout=TIMEOUT) as stream:
             next(iter(stream.lines(timeout=TIMEOUT)))
+    for thread in set(threading.enumerate()) - threads:
+        thread.join(TIMEOUT)  # without pidfds, a thread waits for each process
     assert descriptors() <= before
     assert set(threading.enumerate()) <= threads
     assert children() <= born

@@ -60,7 +60,6 @@ def test_an_idle_thread_exits(monkeypatch):
     assert not thread.is_alive()
 
 
-@pytest.mark.filterwarnings("ignore:.*multi-threaded:DeprecationWarning")
 def test_a_forked_child_does_not_wait_for_the_idle_threads_of_its_parent():
     threads_used(2, 2)
     child = multiprocessing.get_context("fork").Process(target=threads_used, args=(2, 2))

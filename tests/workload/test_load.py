@@ -28,7 +28,7 @@ from raftfleet.workload.load.process import GeneratorError, GeneratorProcess
 from raftfleet.workload.rates import Rates, key_count_of, value_size_of
 from raftfleet.workload.traffic import Traffic
 from tests.cluster.api.test_routes import certificate
-from tests.cluster.bench import E, events_of
+from tests.cluster.bench import events_of
 
 from .toy_load import ToyCodec, ToyServer
 
@@ -86,7 +86,7 @@ class Scene:
             locate=self.locate,
         )
 
-    def all(self, kind: type[E]) -> list[E]:
+    def all[E](self, kind: type[E]) -> list[E]:
         return events_of(self.recorder, kind)
 
     def until(self, condition: Callable[[], object]) -> None:

@@ -21,7 +21,7 @@ from raftfleet.workload.entry_budget import Pace
 from raftfleet.workload.read_back import ReadBack
 from raftfleet.workload.traffic import Rates, Traffic
 from raftfleet.workload.verification import Verification
-from tests.cluster.bench import E, events_of
+from tests.cluster.bench import events_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -61,7 +61,7 @@ class Scene:
         view = {"main": toy_status(index=index)}
         self.recorder.record(ev.StatusSeen(node=name, since=0.0, groups=view))
 
-    def all(self, kind: type[E]) -> list[E]:
+    def all[E](self, kind: type[E]) -> list[E]:
         return events_of(self.recorder, kind)
 
     def until(self, condition: Callable[[], object], what: str) -> None:

@@ -11,6 +11,9 @@ runs:
       with:
         go-version-file: tests/products/etcd/adapter/server/go.mod
         cache: false
+    - uses: actions/setup-node@v5
+      with:
+        node-version-file: tests/grafana/js/package.json
     - uses: mamba-org/setup-micromamba@v2
       with:
         micromamba-binary-path: /usr/local/bin/micromamba

@@ -130,7 +130,7 @@ class NodeAccess:
         except (OSError, HttpExchangeError) as error:
             self._drop(connection)
             raise connection.failure(_reason(error)) from None
-        except (CertificateError, ForwardingError):
+        except CertificateError, ForwardingError:
             self._drop(connection)
             raise
         except UnreachableError as error:
@@ -159,7 +159,7 @@ class NodeAccess:
                 )
                 stack.callback(tunnel.close)
                 tunnel.sendall(sent, timeout=left(until))
-            except (CertificateError, ForwardingError):
+            except CertificateError, ForwardingError:
                 raise
             except UnreachableError as error:
                 raise AccessError(error.message) from None

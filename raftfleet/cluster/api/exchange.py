@@ -79,7 +79,7 @@ def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None
     while data:
         try:
             parser.feed_data(data)
-        except (httptools.HttpParserError, httptools.HttpParserUpgrade):
+        except httptools.HttpParserError, httptools.HttpParserUpgrade:
             line = first.partition(b"\n")[0].strip()[:100]
             raise HttpExchangeError(
                 f"invalid response: it cannot be parsed as HTTP, and begins with {line.decode(errors='replace')!r}"

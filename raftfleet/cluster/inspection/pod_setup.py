@@ -35,7 +35,7 @@ class PodSetup(Record, frozen=True):
             spec = yaml.safe_load(text)["spec"]
             containers = [{**container} for container in spec["containers"]]
             containers[0]
-        except (yaml.YAMLError, TypeError, LookupError):
+        except yaml.YAMLError, TypeError, LookupError:
             raise UsageError(
                 f"{source}: the file is not a pod manifest (YAML with a list `spec.containers`)",
                 hint="set `raft_static_pod` to the manifest of the node's own pod, in /etc/kubernetes/manifests",

@@ -48,7 +48,7 @@ class Holder(Record, frozen=True):
         """Return the identity under which the current controller process holds the cluster lock."""
         try:
             user = getpass.getuser()
-        except (KeyError, OSError):
+        except KeyError, OSError:
             user = str(os.getuid())
         return cls(
             user=user,

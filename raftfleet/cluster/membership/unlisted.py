@@ -84,7 +84,7 @@ def _members(cluster: Cluster, source: str, status: GroupStatus) -> Sequence[tup
     """Return the ID and the address of each member, or nothing if the node does not report them."""
     try:
         members = cluster.system.member_list(cluster.access(source), timeout=_TIMEOUT)
-    except (AccessError, RaftfleetError):
+    except AccessError, RaftfleetError:
         return ()
     if members is not None or not status.voters:
         return members or ()

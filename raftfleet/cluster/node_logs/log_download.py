@@ -7,7 +7,7 @@ end shows the node's final state.
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from raftfleet.cluster.hosts.host_shell import ConnectionBrokenError
 from raftfleet.errors import TaskError
@@ -23,8 +23,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Excerpt", "download_file", "download_output", "parse_within", "shares", "time_limit"]
 
-Raw = TypeVar("Raw")
-Parsed = TypeVar("Parsed")
 
 _SECONDS: Final = 60.0
 _BATCH: Final = 1000
@@ -102,7 +100,7 @@ def download_output(shell: HostShell, since: str, limit: int, deadline: Deadline
     return Excerpt(printed)
 
 
-def parse_within(
+def parse_within[Raw, Parsed](
     lines: Sequence[Raw], parse: Callable[[Sequence[Raw]], Sequence[Parsed]], deadline: Deadline
 ) -> tuple[list[Parsed], int]:
     """Parse log lines in batches, from both ends towards the middle, until the deadline.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from contextlib import contextmanager
 from functools import lru_cache
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from raftfleet.cluster.supervisors.external import ExternalSupervisor
 from raftfleet.domain.stack_traces import stack_traces
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import NodeIdentity
     from raftfleet.systems.protocol import System
 
-    LogLine: TypeAlias = tuple[float, str, str, str]
+    type LogLine = tuple[float, str, str, str]
 
 __all__ = ["LogParser"]
 

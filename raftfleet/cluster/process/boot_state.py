@@ -53,7 +53,7 @@ class BootState(Record, frozen=True):
 def read_boot_state(shell: HostShell, directories: Sequence[str]) -> BootState:
     """Read the state from the host of a node with these data directories."""
     reply = shell.ask("boot_state.sh", *directories, timeout=_TIMEOUT)
-    mounts = map(Mount, *map(reply.all, Mount.__struct_fields__))
+    mounts = map(Mount, *map(reply.all, Mount.__struct_fields__), strict=False)
     return BootState(tuple(dict.fromkeys(mounts)), tuple(map(plain, reply.all("disabled"))))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from functools import cached_property
 from secrets import token_hex
-from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 from raftfleet.cluster.inspection.privileges import missing_privileges
 from raftfleet.errors import InterruptedRun, NodeError, RaftfleetError, TaskError, try_all
@@ -37,10 +37,7 @@ class _Control(Protocol):
     def acquire_lock(self) -> None: ...
 
 
-ControlT_co = TypeVar("ControlT_co", bound=_Control, covariant=True)
-
-
-class OtherClusters(Generic[ControlT_co]):
+class OtherClusters[ControlT_co: _Control]:
     """The clusters that share an inventory with the cluster under test.
 
     A fault that takes down a whole host or zone also affects their nodes. They receive no workload,

@@ -153,7 +153,7 @@ def _is_same(given: object, found: object) -> bool:
     if isinstance(found, bool):
         return as_boolean(given) is found
     if isinstance(given, list | tuple) and isinstance(found, list | tuple):
-        return len(given) == len(found) and all(map(_is_same, given, found))
+        return len(given) == len(found) and all(map(_is_same, given, found, strict=False))
     try:
         return float(str(given)) == float(str(found))
     except ValueError:

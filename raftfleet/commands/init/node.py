@@ -319,7 +319,7 @@ def _with_settings(system: System, member: FoundNode) -> FoundNode:
     access = access_to(node, system.ports(node), member.transport)
     try:
         reported = system.own_settings(access, timeout=_STATUS_TIMEOUT)
-    except (AccessError, RaftfleetError):
+    except AccessError, RaftfleetError:
         return replace(member, unsure=True)
     finally:
         access.close()

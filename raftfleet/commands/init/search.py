@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from raftfleet.cluster import EXTERNAL_SUPERVISORS, listening_services, running_nodes
 from raftfleet.cluster.inspection.hidden_processes import HIDEPID_HINT, HiddenProcessError
@@ -26,9 +26,6 @@ if TYPE_CHECKING:
     from raftfleet.transport import Transport
 
 __all__ = ["Search", "in_parallel", "search", "unreachable"]
-
-Item = TypeVar("Item")
-Found = TypeVar("Found")
 
 
 class Search(Record, frozen=True):
@@ -158,7 +155,7 @@ def _programs_of(system: System) -> dict[str, System]:
     return dict.fromkeys(system.discovery.programs, system) if system.discovery else {}
 
 
-def in_parallel(
+def in_parallel[Item, Found](
     items: Sequence[Item], act: Callable[[Item], Found]
 ) -> list[Found | UnreachableError]:
     """Call ``act`` on all items in parallel, and return each result or `UnreachableError`."""

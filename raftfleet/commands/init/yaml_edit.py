@@ -64,7 +64,7 @@ def edited(text: str, new: Any, blocks: Mapping[tuple[str, ...], str], name: str
             text = _apply(text, change, new, blocks.get(change.path))
         if not any(changes(load_yaml(text=text, file=name), new)):
             return text
-    except (yaml.YAMLError, UsageError):
+    except yaml.YAMLError, UsageError:
         pass
     raise UsageError(
         f"cannot update {name} without changing other settings in it",

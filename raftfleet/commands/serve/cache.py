@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable
@@ -12,10 +12,8 @@ if TYPE_CHECKING:
 
 __all__ = ["SharedCache"]
 
-T = TypeVar("T")
 
-
-class SharedCache(Generic[T]):
+class SharedCache[T]:
     """A thread-safe cache whose values expire after ``seconds``.
 
     If several threads need the same missing value, one computes it and the others wait. Keys are

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
 
 from raftfleet.errors import UsageError
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["HistoryPages", "ReportAccess"]
 
-ReportAccess: TypeAlias = Literal["none", "local", "all"]
+type ReportAccess = Literal["none", "local", "all"]
 
 _HTML: Final = {"Content-Type": "text/html; charset=utf-8", "Cache-Control": "no-store"}
 _LOG: Final = {**_HTML, "Content-Type": "text/plain; charset=utf-8"}

@@ -256,7 +256,7 @@ class _Reader(SettingsReader):
             until = end.astimezone(zone).timestamp()
         except AmbiguousDateError as dates:
             raise pause.error("until", "is an ambiguous date", f"write {dates}") from None
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             raise pause.wrong("until", "a date", "write 2027-03-31 or 2027-03-31 18:00") from None
         return Pause(" ".join(str(pause.given["reason"]).split()), until, zone)
 
@@ -267,7 +267,7 @@ class _Reader(SettingsReader):
             return default
         try:
             return ZoneInfo(str(given))
-        except (ZoneInfoNotFoundError, ValueError, OSError):
+        except ZoneInfoNotFoundError, ValueError, OSError:
             hint = nearest_hint(
                 str(given), available_timezones(), "use a name such as Europe/Berlin or UTC"
             )

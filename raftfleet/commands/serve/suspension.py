@@ -74,7 +74,7 @@ class Suspension:
         """Why drills are suspended, or "" if they are not. An unreadable file suspends them too."""
         try:
             return self._path.read_text("utf-8", "replace").strip() or f"{self._path} exists"
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return self._unsaved
         except OSError as error:
             return f"cannot read {self._path}: {error.strerror}"

@@ -69,7 +69,7 @@ class Users:
             return False
         try:
             name, colon, password = base64.b64decode(token.strip(), validate=True).partition(b":")
-        except (binascii.Error, ValueError):
+        except binascii.Error, ValueError:
             return False
         if not colon:
             return False

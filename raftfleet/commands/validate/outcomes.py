@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 from collections import Counter
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -36,7 +36,7 @@ __all__ = [
     "tally",
 ]
 
-Bounds: TypeAlias = tuple[float, float | None]
+type Bounds = tuple[float, float | None]
 """The lower and upper bound of a duration in seconds. None means that there is no upper bound."""
 
 

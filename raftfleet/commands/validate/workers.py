@@ -15,7 +15,7 @@ import subprocess
 import sys
 from contextlib import suppress
 from dataclasses import replace
-from typing import IO, TYPE_CHECKING, Final, TypeAlias
+from typing import IO, TYPE_CHECKING, Final
 
 from raftfleet.util.background import Background
 from raftfleet.util.debug_log import debug_handler
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Message", "Workers"]
 
-Message: TypeAlias = str | RunCreated | Finished | Failure
+type Message = str | RunCreated | Finished | Failure
 """A line of text or a reply from a worker."""
 
 _PROGRAM: Final = (

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from raftfleet.journal.audit import NodeSettings
 from raftfleet.util.secret_syntax import is_secret_name
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["state_of"]
 
-_Values: TypeAlias = dict[str, str | None]
+type _Values = dict[str, str | None]
 
 
 def state_of(facts: ClusterFacts) -> State:

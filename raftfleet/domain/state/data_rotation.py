@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -13,8 +13,8 @@ if TYPE_CHECKING:
 
 __all__ = ["oldest_by_date", "rotated_out"]
 
-_Key: TypeAlias = tuple[str, str]
-_Members: TypeAlias = list[tuple[tuple[int, ...], _Key]]
+type _Key = tuple[str, str]
+type _Members = list[tuple[tuple[int, ...], _Key]]
 
 _MONTHS: Final = (
     *("january", "february", "march", "april", "may", "june"),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 __all__ = ["HIDDEN", "Difference", "State", "causes", "causes_text", "difference"]
 
-State: TypeAlias = dict[str, dict[str, dict[str, str | None]]]
+type State = dict[str, dict[str, dict[str, str | None]]]
 """Values by section (such as ``unit``), node and name. The node "" stands for the whole cluster.
 
 A missing section or node is unknown, and so is the value None. A missing name is not set.

@@ -7,7 +7,7 @@ responses are recorded, so that linearizability and mutual exclusion can be chec
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import RaftfleetError, UnreachableError
 from raftfleet.journal.cluster_state import ProcessState
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Clients"]
 
-_Job: TypeAlias = SharedKey | Lock | LastingLease
+type _Job = SharedKey | Lock | LastingLease
 
 _MAX_PERIOD: Final = 5.0
 """Maximum seconds between two operations of a client, so that leases are renewed in time.

@@ -6,7 +6,7 @@ operation is drawn as a bar from its request to its response, so that concurrent
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ContentionReport"]
 
-_Use: TypeAlias = ev.SharedKeyUsed | ev.SharedLockUsed
+type _Use = ev.SharedKeyUsed | ev.SharedLockUsed
 
 _CHECKS: Final = ("reads-and-writes-in-order", "locks-hold")
 _AROUND: Final = 30.0

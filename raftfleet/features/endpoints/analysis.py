@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import re
 from collections import Counter
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import asdict
 
@@ -38,7 +38,6 @@ __all__ = [
     "via_host_down",
 ]
 
-E = TypeVar("E", bound="Event")
 
 _STILL_FAILING: Final = 50
 """This many failed writes in a row show that an endpoint is down, despite earlier observation gaps."""
@@ -220,7 +219,7 @@ class _Endpoint:
         unsent = window.observation_gaps.unsent()
         self._unobserved = joined([*late, *no_tunnel, *unsent, *self._via_down])
 
-    def _of(self, kind: type[E], connection: str = "") -> list[E]:
+    def _of[E: Event](self, kind: type[E], connection: str = "") -> list[E]:
         return [
             event
             for event in self._window.of(kind)

@@ -78,7 +78,7 @@ class Latencies:
             for sample in samples
             if sample.outcome in _NO_ERROR or sample.ended - sample.scheduled >= _TIMED_OUT
         ]
-        waits = list(map(sub, map(_ENDED, counted), map(_SCHEDULED, counted)))
+        waits = list(map(sub, map(_ENDED, counted), map(_SCHEDULED, counted), strict=False))
         self._seconds, self._ranks = _cumulative(waits, list(map(_WRITES, counted)))
         self.count = round(self._ranks[-1])
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import time
 import warnings
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import requests
 
@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from .entries import Request
 
 __all__ = ["REQUEST_ERRORS", "describe_error", "excerpt", "fetch", "fetch_json", "instant_query"]
-
-T = TypeVar("T")
 
 
 class _ResponseError(Exception):
@@ -77,16 +75,18 @@ def fetch(request: Request, timeout: float, needs_body: Callable[[int], bool]) -
         return response.status_code, body.decode(errors="replace")
 
 
-def fetch_json(request: Request, timeout: float, expected: str, read: Callable[[Any], T]) -> T:
+def fetch_json[T](request: Request, timeout: float, expected: str, read: Callable[[Any], T]) -> T:
     """Return the result of ``read`` for a JSON response. ``expected`` describes it in errors."""
     status, body = fetch(request, timeout, lambda _: True)
     try:
         return read(json.loads(body))
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         raise _ResponseError(f"not {expected} (HTTP {status}): {excerpt(request, body)}") from None
 
 
-def instant_query(server: Request, query: str, timeout: float, read: Callable[[str, Any], T]) -> T:
+def instant_query[T](
+    server: Request, query: str, timeout: float, read: Callable[[str, Any], T]
+) -> T:
     """Send a PromQL query, and return the result of ``read`` for its result type and result."""
 
     def read_reply(reply: Any) -> T:

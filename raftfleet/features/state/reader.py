@@ -157,7 +157,7 @@ class StateReader:
         system, access = self._control.system, self._control.cluster.access(node)
         try:
             values = needed(system.writes, "writes", system).read(access, keys, timeout=_TIMEOUT)
-        except (AccessError, RaftfleetError):
+        except AccessError, RaftfleetError:
             return None
         return {key for key in keys if values.get(key) is None}
 

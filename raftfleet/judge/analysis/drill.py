@@ -6,7 +6,7 @@ Each fact is computed from the journal on first use.
 from __future__ import annotations
 
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from raftfleet.features import provided_classes
 from raftfleet.journal.cluster_state import ClusterState
@@ -44,9 +44,6 @@ if TYPE_CHECKING:
 
 __all__ = ["DrillFacts", "drills_of"]
 
-T = TypeVar("T")
-R = TypeVar("R", bound=FeatureResult)
-
 
 class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     """One drill's journal events, plus facts derived from them such as failovers and outages."""
@@ -55,13 +52,13 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     def _derived(self) -> dict[object, Any]:
         return {}
 
-    def derived(self, derive: Callable[[DrillFacts], T]) -> T:
+    def derived[T](self, derive: Callable[[DrillFacts], T]) -> T:
         """Return ``derive(self)``, which is computed only once."""
         if derive not in self._derived:
             self._derived[derive] = derive(self)
         return cast("T", self._derived[derive])
 
-    def result(self, kind: type[R]) -> R:
+    def result[R: FeatureResult](self, kind: type[R]) -> R:
         """Return the result of one feature, such as ``drill.result(Watches)``."""
         return self.derived(kind.of)
 

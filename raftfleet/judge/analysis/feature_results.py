@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Protocol, Self, cast
 
 from msgspec.structs import astuple
 
@@ -158,15 +158,12 @@ class WorkloadResult(FeatureResult, frozen=True):
         return ()
 
 
-R = TypeVar("R", bound=FeatureResult)
-
-
 class FeatureResults(Record, frozen=True):
     """The results of all features for one or more drills, such as ``results[Watches]``."""
 
     by_class: Mapping[type[FeatureResult], FeatureResult] = {}
 
-    def __getitem__(self, kind: type[R]) -> R:
+    def __getitem__[R: FeatureResult](self, kind: type[R]) -> R:
         return cast("R", self.by_class.get(kind) or kind())
 
     @classmethod

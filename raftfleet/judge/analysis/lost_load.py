@@ -7,7 +7,7 @@ system's configuration allows a failover or power failure to lose it.
 from __future__ import annotations
 
 from bisect import bisect_left
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = ["with_lost_load"]
 
-_Group: TypeAlias = tuple[float, float, int]
+type _Group = tuple[float, float, int]
 
 
 def with_lost_load(

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 from itertools import pairwise
-from typing import TYPE_CHECKING, Final, Protocol, TypeVar
+from typing import TYPE_CHECKING, Final, Protocol
 
 from raftfleet.domain.failover_causes import (
     HOST_LOSS,
@@ -43,9 +43,6 @@ _RECONNECTED: Final = 2.0
 """The seconds until raftfleet notices the return of a node whose connections had been hanging."""
 
 
-_E = TypeVar("_E", bound=ev.Event)
-
-
 class _Window(Protocol):
     """The part of `Window` that this module reads. That class depends on this module."""
 
@@ -63,7 +60,7 @@ class _Window(Protocol):
     def cluster(self) -> ev.ClusterDescribed | None: ...
     @property
     def processes(self) -> Mapping[str, Sequence[NodeProcess]]: ...
-    def of(self, kind: type[_E]) -> Sequence[_E]: ...
+    def of[E: ev.Event](self, kind: type[E]) -> Sequence[E]: ...
     def inside(self, index: int) -> bool: ...
 
 

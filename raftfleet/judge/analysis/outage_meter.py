@@ -10,7 +10,7 @@ import math
 from bisect import bisect_right
 from itertools import accumulate
 from operator import itemgetter
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -33,7 +33,7 @@ __all__ = [
     "Unavailability",
 ]
 
-Excluded: TypeAlias = "Callable[[float, float], Interval]"
+type Excluded = Callable[[float, float], Interval]
 """A function that returns how many seconds between two times do not count against limits."""
 
 

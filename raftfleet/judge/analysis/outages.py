@@ -467,7 +467,9 @@ class _Writes:
             node.taken[bisect_left(node.taken, span.lo) : bisect_right(node.taken, span.hi)]
             for node in self._nodes.values()
         )
-        medians = (statistics.median(map(sub, t[1:], t)) for t in acknowledged if len(t) > 1)
+        medians = (
+            statistics.median(map(sub, t[1:], t, strict=False)) for t in acknowledged if len(t) > 1
+        )
         return max([span.period, *medians])
 
     @cached_property

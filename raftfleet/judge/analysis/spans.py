@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from raftfleet.journal.values import Interval
 
@@ -20,7 +20,7 @@ __all__ = [
     "without",
 ]
 
-TimeSpan: TypeAlias = tuple[float, float]
+type TimeSpan = tuple[float, float]
 """A start and an end, in seconds on the controller's clock."""
 
 

@@ -7,7 +7,7 @@ from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from functools import cached_property
 from itertools import accumulate, islice, pairwise
-from typing import TYPE_CHECKING, NamedTuple, TypeVar, cast
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from msgspec.structs import replace
 
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Step", "View", "Window"]
 
-E = TypeVar("E", bound=ev.Event)
 
 _CAUSED_BY_DRILL = {"stop", "kill", "removal", *ISOLATING}
 _JUST_BEFORE = 10.0
@@ -206,7 +205,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """The product, nodes and timeouts of the cluster under test, or None if not recorded."""
         return self.after.cluster
 
-    def of(self, kind: type[E]) -> Sequence[E]:
+    def of[E: ev.Event](self, kind: type[E]) -> Sequence[E]:
         """Return the drill's events of one type."""
         return cast("Sequence[E]", self._kinds.get(kind, ()))
 

@@ -10,7 +10,7 @@ import math
 import statistics
 from collections import Counter
 from itertools import pairwise
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.load_events import LoadSampled, LoadStarted, LoadThrottled
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Bottleneck", "WriteRate", "generated_writes", "write_rate"]
 
-Bottleneck: TypeAlias = Literal["cluster", "controller", "throttled", "unknown"]
+type Bottleneck = Literal["cluster", "controller", "throttled", "unknown"]
 """What limited a write rate. "throttled" means that raftfleet reduced the rate deliberately."""
 
 _ENOUGH: Final = 0.9

@@ -7,7 +7,7 @@ that differs from the majority.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import SETTLES, describe_views, format_voters, minority
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MEMBERSHIP_AGREES"]
 
-Voters: TypeAlias = tuple[tuple[str, ...], ...] | None
+type Voters = tuple[tuple[str, ...], ...] | None
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -12,8 +12,6 @@ if TYPE_CHECKING:
     from raftfleet.journal.audit import Audit, ClusterFacts
 
 __all__ = ["common_nodes", "pair_clusters", "with_node_names"]
-
-T = TypeVar("T")
 
 
 def pair_clusters(old: Sequence[Audit], new: Sequence[Audit]) -> list[tuple[Audit, Audit]]:
@@ -53,7 +51,7 @@ def common_nodes(old: ClusterFacts, new: ClusterFacts) -> dict[str, str]:
     return dict(_pairs([*old.nodes], [*new.nodes], tests))
 
 
-def _pairs(
+def _pairs[T](
     old: Sequence[T], new: Sequence[T], tests: Iterable[Callable[[T, T], object]]
 ) -> list[tuple[T, T]]:
     """Apply the tests in turn, and pair the remaining items that match only each other."""
@@ -75,7 +73,7 @@ def with_node_names(audit: Audit, names: Mapping[str, str]) -> Audit:
     def renamed(nodes: Iterable[str]) -> tuple[str, ...]:
         return tuple(names.get(node, node) for node in nodes)
 
-    def rekeyed(values: Mapping[str, T]) -> dict[str, T]:
+    def rekeyed[T](values: Mapping[str, T]) -> dict[str, T]:
         return dict(zip(renamed(values), values.values(), strict=True))
 
     facts = audit.facts

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from itertools import accumulate
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from prometheus_client import CollectorRegistry
 from prometheus_client.core import (
@@ -28,10 +28,10 @@ if TYPE_CHECKING:
 
 __all__ = ["Collector", "Point", "Source", "make_family", "make_registry"]
 
-Source: TypeAlias = "Callable[[], MetricValues]"
+type Source = Callable[[], MetricValues]
 """A function that returns the current metric values of a state file, a live run or a journal."""
 
-Point: TypeAlias = "tuple[Labels, float | Histogram, float | None]"
+type Point = tuple[Labels, float | Histogram, float | None]
 """One sample of a series: its labels, its value, and its Unix timestamp (None for now)."""
 
 

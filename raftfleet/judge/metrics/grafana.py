@@ -124,7 +124,7 @@ def _error_text(error: Exception) -> str:
     if response is not None:
         try:
             why = response.json()["message"]
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             why = response.reason
         text = f"HTTP {response.status_code} {why}"
     return "".join(char if char.isprintable() else " " for char in text)[:300]

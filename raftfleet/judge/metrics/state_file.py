@@ -110,7 +110,7 @@ def stored_cluster(path: Path) -> str | None:
             msgspec.json.decode(read_text(path, str(path), any_size=True), type=_Head).cluster
             or None
         )
-    except (UsageError, msgspec.MsgspecError):
+    except UsageError, msgspec.MsgspecError:
         return None
 
 

@@ -83,7 +83,7 @@ def exported_history(directory: Path, cluster: str) -> MetricValues:
             for name, values, value, *_ in family.samples
             if name in labels
         )
-    except (ValueError, LookupError):
+    except ValueError, LookupError:
         return MetricValues()
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from raftfleet.domain.state.settings_state import causes
 from raftfleet.errors import JournalError
@@ -55,7 +55,7 @@ class Execution(Record, frozen=True):
         return Verdict.of(self.findings)
 
 
-Drills: TypeAlias = "Mapping[str, Sequence[Execution]]"
+type Drills = Mapping[str, Sequence[Execution]]
 
 
 class Difference(Record, frozen=True):

@@ -42,7 +42,7 @@ def history_lines(history: History) -> Iterator[str]:
     """Yield a table of the timings, their changes with the causes, and the number of runs."""
     if history.series:
         head = ("cluster", "drill", "measure", "runs", "median", "trend", "")
-        rows = map(_row, history.series, series_claims(history))
+        rows = map(_row, history.series, series_claims(history), strict=False)
         yield from (line.rstrip() for line in aligned([head, *rows]))
         yield ""
     closed = [change for change in history.changes if change.status is not Status.OPEN]

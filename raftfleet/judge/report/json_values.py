@@ -10,7 +10,6 @@ from typing import (
     Annotated,
     Any,
     NotRequired,
-    TypeVar,
     cast,
     get_args,
     get_origin,
@@ -28,7 +27,6 @@ if TYPE_CHECKING:
 
 __all__ = ["PAIR", "From", "OptionalText", "Seconds", "json_interval", "json_number", "to_json"]
 
-_T = TypeVar("_T")
 _EMPTY_IS_NULL = object()
 
 PAIR = msgspec.Meta(min_length=2, max_length=2)
@@ -55,7 +53,7 @@ class From(Record, frozen=True):
         )
 
 
-def to_json(shape: type[_T], result: object, /, **given: object) -> _T:
+def to_json[T](shape: type[T], result: object, /, **given: object) -> T:
     """Return the JSON object that the `TypedDict` ``shape`` declares for a result.
 
     A key's value comes from ``given``, from its annotation `From`, or else from the result's
@@ -67,7 +65,7 @@ def to_json(shape: type[_T], result: object, /, **given: object) -> _T:
         value = given[key] if key in given else origin.read(result)
         if value is not msgspec.UNSET:
             members[key] = convert(value)
-    return cast("_T", members)
+    return cast("T", members)
 
 
 @cache

@@ -7,8 +7,6 @@ page's JavaScript draws all of them in the same way. They differ only in their t
 
 from __future__ import annotations
 
-from typing import TypeAlias
-
 import msgspec
 
 from raftfleet.journal.values import Interval
@@ -63,7 +61,7 @@ def in_rows(marks: list[Mark]) -> list[Mark]:
     return placed
 
 
-Point: TypeAlias = tuple[float, float, float | None, float | None, float | None, int, int]
+type Point = tuple[float, float, float | None, float | None, float | None, int, int]
 
 
 class Curve(msgspec.Struct, frozen=True):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import os
 import time
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from raftfleet.errors import RaftfleetError, UsageError
 from raftfleet.journal.run_folder import INDEX, REPORT, write_file
@@ -40,8 +40,6 @@ __all__ = [
 ]
 
 _log = logging.getLogger(__name__)
-
-T = TypeVar("T")
 
 
 class Exports:
@@ -300,7 +298,7 @@ def _has_cluster(journal: Journal) -> bool:
     return bool(journal.of(ClusterDescribed))
 
 
-def _attempt(action: Callable[[], T], what: str = "metrics") -> T | None:
+def _attempt[T](action: Callable[[], T], what: str = "metrics") -> T | None:
     """Call ``action`` and turn any exception into a warning, so that it cannot fail the run."""
     try:
         return action()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import pickle
 from collections import deque
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from raftfleet.util.portability import cpu_count, fork_is_safe
 from raftfleet.util.threads import end_idle_threads
@@ -15,9 +15,6 @@ if TYPE_CHECKING:
 
 __all__ = ["can_fork", "in_parallel"]
 
-Item = TypeVar("Item")
-Result = TypeVar("Result")
-
 
 def can_fork() -> bool:
     """Return whether forking is safe and useful (more than one CPU)."""
@@ -25,7 +22,9 @@ def can_fork() -> bool:
     return fork_is_safe() and cpu_count() > 1
 
 
-def in_parallel(items: Iterable[Item], work: Callable[[Item], Result]) -> Iterator[Result]:
+def in_parallel[Item, Result](
+    items: Iterable[Item], work: Callable[[Item], Result]
+) -> Iterator[Result]:
     """Yield the result of ``work`` for each item, in order, computed in forked processes.
 
     A worker is forked as soon as its item is produced, so it does not see later changes to shared
@@ -46,7 +45,7 @@ def in_parallel(items: Iterable[Item], work: Callable[[Item], Result]) -> Iterat
             os.waitpid(pid, 0)
 
 
-def _begin(item: Item, work: Callable[[Item], Result]) -> tuple[int, int]:
+def _begin[Item, Result](item: Item, work: Callable[[Item], Result]) -> tuple[int, int]:
     """Fork a worker. Return its pid and the file descriptor from which to read its result."""
     reader, writer = os.pipe()
     pid = os.fork()

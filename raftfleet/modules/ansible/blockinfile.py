@@ -42,6 +42,7 @@ class Blockinfile(TaskModule):
         ``prepend_newline``, ``append_newline`` (bool): ensure a blank line before or after the
             block.
         ``create`` (bool): create the file if it does not exist.
+        ``encoding``: the file's encoding (default utf-8).
         ``backup`` (bool): keep a timestamped copy of the old file.
         ``validate``: a command that checks the new file before it is installed. %s is its path.
         ``mode``, ``owner``, ``group``: the permissions and ownership of the file.
@@ -66,6 +67,7 @@ class Blockinfile(TaskModule):
         prepend_newline=Argument("bool", default=False),
         append_newline=Argument("bool", default=False),
         create=Argument("bool", default=False),
+        encoding=Argument(default="utf-8"),
         **SAFEGUARDS,
         **ATTRIBUTES,
     )
@@ -79,7 +81,7 @@ class Blockinfile(TaskModule):
         edit = _edit(arguments)
         inserting = arguments["state"] == "present" and bool(edit.block)
         host = OnHost(context)
-        original = read_text(host, arguments["path"])
+        original = read_text(host, arguments["path"], encoding=arguments["encoding"])
         if isinstance(original, Result):
             return original
         if not original.exists and not arguments["create"]:

@@ -33,6 +33,7 @@ class Slurp(TaskModule):
 
     name = "slurp"
     arguments = arguments(src=Argument("path", required=True, aliases=("path",)))
+    refused = frozendict(armor="omit it, and apply the filter `b64decode` to the content")
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Read the file and return its content in base64."""

@@ -101,6 +101,7 @@ class Stat(TaskModule):
         get_mime=Argument("bool", default=True, aliases=("mime", "mime_type", "mime-type")),
         get_attributes=Argument("bool", default=True, aliases=("attr", "attributes")),
     )
+    refused = frozendict(get_selinux_context="run `stat -c %C` with the `command` module instead")
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Return the metadata of the path."""

@@ -156,7 +156,7 @@ class Uri(TaskModule):
 def _statuses(given: list[Any]) -> list[int]:
     try:
         return [int(code) for code in given]
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise TaskError(f"`status_code` must list numbers, not {given!r}") from None
 
 

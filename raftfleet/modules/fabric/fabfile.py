@@ -50,7 +50,7 @@ class Fabfile(Record, frozen=True):
         """
         try:
             task = self.tasks[name]
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             known = sorted(self.tasks.task_names)
             raise TaskError(
                 f"{self.path} has no task {name!r}",

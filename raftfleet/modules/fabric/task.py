@@ -225,5 +225,5 @@ def _plain(value: object) -> object:
 
     try:
         return json.loads(json.dumps(value, default=convert))
-    except (TypeError, ValueError):  # keys that are not text, or a circular reference
+    except TypeError, ValueError:  # keys that are not text, or a circular reference
         return str(value)

@@ -44,7 +44,7 @@ def number(value: Any, scope: Scope, *, key: str, default: float = 0.0) -> float
         return default
     try:
         return float(templated)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise TaskError(f"the keyword `{key}` must be a number, not {templated!r}") from None
 
 

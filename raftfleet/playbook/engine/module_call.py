@@ -290,7 +290,7 @@ class ModuleCall(Record, frozen=True):
                 result = shared_call.run(cast("RunsForAllHosts", module), arguments, context)
             else:
                 result = module.run(arguments, context)
-        except (InterruptedRun, UnreachableError):
+        except InterruptedRun, UnreachableError:
             raise
         except CommandFailedError as error:
             return Outcome.of(Result(Status.FAILED, str(error), error.values), diff=False)

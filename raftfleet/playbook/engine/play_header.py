@@ -116,7 +116,7 @@ class _Header(Record, frozen=True):
             return None
         try:
             return convert(value)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             mark = find_mark(original, self.play.mark)
             raise SourceError(f"{key}: must be {wanted}, not {value!r}", mark, hint=hint) from None
 

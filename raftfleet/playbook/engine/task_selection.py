@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fnmatch import fnmatchcase
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
@@ -32,7 +32,6 @@ __all__ = [
 
 
 _UNTAGGED = frozenset({"untagged"})
-_NodeT = TypeVar("_NodeT", bound="Node")
 
 
 class Selection(Record, frozen=True):
@@ -78,7 +77,9 @@ def evaluate_play_tags(play: Play, scope: Scope) -> Play:
     )
 
 
-def evaluate_tags(nodes: tuple[_NodeT, ...], scope: Callable[[], Scope]) -> tuple[_NodeT, ...]:
+def evaluate_tags[NodeT: Node](
+    nodes: tuple[NodeT, ...], scope: Callable[[], Scope]
+) -> tuple[NodeT, ...]:
     """Return tasks, blocks and roles with the templates in their tags evaluated.
 
     ``scope`` is a function that returns the variables. It is only called if a tag contains a
@@ -87,7 +88,7 @@ def evaluate_tags(nodes: tuple[_NodeT, ...], scope: Callable[[], Scope]) -> tupl
     return tuple(_node(node, scope) for node in nodes)
 
 
-def _node(node: _NodeT, scope: Callable[[], Scope]) -> _NodeT:
+def _node[NodeT: Node](node: NodeT, scope: Callable[[], Scope]) -> NodeT:
     changed: dict[str, Any] = {}
     if any(map(is_text_template, node.settings.tags)):
         changed["settings"] = evaluate_own_tags(node.settings, scope())

@@ -6,7 +6,7 @@ The threads are daemons, so an interrupted run does not wait for a command that 
 from __future__ import annotations
 
 import queue
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from raftfleet.errors import InterruptedRun
 from raftfleet.util.threads import ThreadPool
@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
 __all__ = ["GRACE", "Pool"]
 
-T = TypeVar("T")
-R = TypeVar("R")
 
 _POLL = 0.1  # seconds between checks for an interruption
 GRACE = 10.0  # seconds after an interruption until busy threads are abandoned
@@ -32,7 +30,7 @@ class Pool:
     def __init__(self, size: int, stop: Stop) -> None:
         self._threads, self._stop = ThreadPool(size, "task"), stop
 
-    def each(
+    def each[T, R](
         self, work: Callable[[T], R], items: Sequence[T], *, grace: float = GRACE
     ) -> Iterator[R]:
         """Apply ``work`` to all items in parallel, and yield the results as they complete.
@@ -54,7 +52,7 @@ class Pool:
         if interrupted is not None:
             raise interrupted
 
-    def _next(self, finished: queue.SimpleQueue[Future[R]], polls: Iterator[int]) -> Future[R]:
+    def _next[R](self, finished: queue.SimpleQueue[Future[R]], polls: Iterator[int]) -> Future[R]:
         while True:
             try:
                 return finished.get(timeout=_POLL)

@@ -5,7 +5,7 @@ Values are kept as written, including templates. All classes are immutable.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from msgspec import field
 
@@ -163,7 +163,7 @@ class Handler(Record, frozen=True):
     listen: tuple[str, ...] = ()
 
 
-HandlerList: TypeAlias = tuple[Handler, ...]
+type HandlerList = tuple[Handler, ...]
 
 
 class Role(Record, frozen=True):
@@ -219,7 +219,7 @@ class RoleUse(Record, frozen=True):
         return repr((str(self.role.path), differences, len(self.role.tasks)))
 
 
-Node: TypeAlias = Task | Block | RoleUse
+type Node = Task | Block | RoleUse
 
 
 class Prompt(Record, frozen=True):

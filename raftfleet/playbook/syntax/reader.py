@@ -163,7 +163,7 @@ class Reader:
             return value
         try:
             finite = math.isfinite(float(value))
-        except (TypeError, ValueError, OverflowError):
+        except TypeError, ValueError, OverflowError:
             finite = False
         if isinstance(value, bool) or not finite:
             raise self.wrong(key, "a number")

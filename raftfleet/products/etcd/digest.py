@@ -74,7 +74,7 @@ def read_digest(at: Access, revision: int, *, timeout: float) -> StoreDigest:
         content = read_peer_port(at, "/members/hashkv", timeout=left, body=body)
     try:
         result = msgspec.json.decode(content, type=_Hash, strict=False)
-    except (msgspec.MsgspecError, RecursionError):
+    except msgspec.MsgspecError, RecursionError:
         excerpt = content[:80].decode("utf-8", "replace").strip()
         raise AccessError(
             f"cannot compare the node's data up to revision {revision} with the other nodes: etcd's HashKV request returned {repr(excerpt) if excerpt else 'an empty response'}"

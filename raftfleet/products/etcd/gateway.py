@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 
 __all__ = ["GatewayError", "call", "read_peer_port"]
 
-T = TypeVar("T")
 
 _OK = 200
 _NOT_FOUND = 404
@@ -48,7 +47,9 @@ class _Error(msgspec.Struct, frozen=True):
     message: str = ""
 
 
-def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, timeout: float) -> T:
+def call[T](
+    at: Access, path: str, body: Mapping[str, object], kind: type[T], *, timeout: float
+) -> T:
     """Call a gateway endpoint such as ``kv/put`` and decode the response as ``kind``.
 
     Raises `GatewayError` for an error response and `AccessError` if there is no usable response.
@@ -71,7 +72,7 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
         # etcd 3.4 appends a trailer to the JSON body of an error.
         text, _ = json.JSONDecoder().raw_decode(response.body.decode("utf-8", "replace"))
         message = msgspec.convert(text, _Error).message
-    except (msgspec.MsgspecError, ValueError, RecursionError):
+    except msgspec.MsgspecError, ValueError, RecursionError:
         shown = response.body[:80].decode("utf-8", "replace")
         raise AccessError(
             f"etcd's API request {path} returned HTTP status {response.status} with {repr(shown) if shown else 'an empty body'}"

@@ -41,6 +41,6 @@ def read_leased_keys(at: Access, timeout: float) -> tuple[set[bytes], bool]:
             body = {"ID": lease.id, "keys": True}
             details = call(at, "lease/timetolive", body, _Lease, timeout=timeout)
             keys.update(map(b64decode, details.keys))
-    except (AuthenticationError, GatewayError):
+    except AuthenticationError, GatewayError:
         return keys, False
     return keys, len(leases) <= _MOST_LEASES

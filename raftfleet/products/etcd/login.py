@@ -190,7 +190,7 @@ def _log_in(at: Access, until: float) -> str | None:
         )
     try:
         return msgspec.json.decode(response.body, type=_Granted).token
-    except (msgspec.MsgspecError, RecursionError):
+    except msgspec.MsgspecError, RecursionError:
         # Do not show the response, because it may contain a token.
         raise AccessError(
             f"etcd's response to the login returned no token (HTTP status {response.status}); check the node's log"

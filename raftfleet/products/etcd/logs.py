@@ -117,7 +117,7 @@ def _records(text: str, zone: tzinfo) -> Iterator[tuple[float, str, str, str]]:
     for line in text.splitlines():
         try:
             record = _record(line, zone)
-        except (msgspec.MsgspecError, ValueError, RecursionError):
+        except msgspec.MsgspecError, ValueError, RecursionError:
             continue  # the line is still being written
         if record is not None:
             timestamp, level, target, message = record

@@ -11,13 +11,13 @@ import string
 from base64 import b64decode, b64encode
 from collections import Counter
 from itertools import pairwise
-from os.path import commonprefix
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from raftfleet.errors import AuthenticationError
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.util.prefixes import common_prefix
 
 from .gateway import call
 from .leased_keys import read_leased_keys
@@ -189,7 +189,7 @@ def _object(kind: str, name: str, count: int, durable: int | None) -> dict[str, 
 
 def _siblings(previous: bytes, prefix: bytes) -> list[bytes]:
     """Guess where further prefixes begin, from the position at which the last two differ."""
-    stem = commonprefix([previous, prefix]) or b""  # noqa: RUF071 - keys, not paths
+    stem = common_prefix([previous, prefix])
     is_numbered = prefix[len(stem) :][:1].isdigit()
     characters = string.digits if is_numbered else string.ascii_lowercase
     return [stem + character.encode() for character in characters] if previous else []

@@ -299,7 +299,7 @@ class Leadership:
         """
         try:
             status = msgspec.json.decode(response.text, type=_Status, strict=False)
-        except (msgspec.MsgspecError, RecursionError):
+        except msgspec.MsgspecError, RecursionError:
             raise AccessError(
                 f"the status request returned HTTP status {response.status} and no valid etcd status; check that `etcd_client_port` is correct"
             ) from None
@@ -310,7 +310,7 @@ def _read_raft(at: Access, *, timeout: float) -> _Raft:
     response = at.request("client", "GET", "/debug/vars", timeout=timeout)
     try:
         raft = msgspec.json.decode(response.body, type=_Variables).raft
-    except (msgspec.MsgspecError, RecursionError):
+    except msgspec.MsgspecError, RecursionError:
         raft = None
     if raft is None or raft.state not in _ROLES:
         raise AccessError(

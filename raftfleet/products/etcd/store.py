@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from base64 import b64decode, b64encode
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -31,7 +31,6 @@ __all__ = [
     "write_nothing",
 ]
 
-T = TypeVar("T")
 
 DEFINITE_FAILURES = (
     "etcdserver: key is not provided",
@@ -130,7 +129,7 @@ def _write(at: Access, path: str, body: dict[str, object], timeout: float) -> Wr
     return response if isinstance(response, Refused | Unknown) else Ack()
 
 
-def ask_for_change(
+def ask_for_change[T](
     at: Access, path: str, body: Mapping[str, object], kind: type[T], timeout: float
 ) -> T | Refused | Unknown:
     """Send a write request to etcd, and return the decoded response.

@@ -58,7 +58,7 @@ def program_version(binary: str) -> str:
         result = subprocess.run(
             command, capture_output=True, text=True, timeout=_TIMEOUT, check=False
         )
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return ""
     match = _VERSION_OUTPUT.match(result.stdout)
     return match[1] if match else ""
@@ -81,7 +81,7 @@ def enable_downgrade(at: Access, version: str, *, timeout: float) -> str:
     response = at.request("client", "GET", "/version", timeout=timeout)
     try:
         versions = msgspec.json.decode(response.body, type=_Versions)
-    except (msgspec.MsgspecError, RecursionError):
+    except msgspec.MsgspecError, RecursionError:
         raise AccessError(
             f"cannot read etcd's version: /version returned HTTP status {response.status}"
         ) from None

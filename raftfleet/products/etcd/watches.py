@@ -143,7 +143,7 @@ def _result(line: bytes) -> _Result:
     """Parse one message of a watch. Raise `AccessError` if it is an error or ends the watch."""
     try:
         result = _MESSAGE.decode(line).result
-    except (msgspec.MsgspecError, RecursionError):
+    except msgspec.MsgspecError, RecursionError:
         result = None
     if result is None:
         raise AccessError(

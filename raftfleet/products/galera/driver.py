@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import socket
 import threading
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import pymysql
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MysqlClient"]
 
-_Connection: TypeAlias = "pymysql.Connection[Any]"
+type _Connection = pymysql.Connection[Any]
 
 _SCHEMES: Final = {"mysql": False, "mariadb": False, "mysql+pymysql": False}
 _ROLLED_BACK: Final = {

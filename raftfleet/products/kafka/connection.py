@@ -172,7 +172,7 @@ def _scram(step: Exchange, digest: str, user: str, password: str) -> None:
             digest, password.encode(), b64decode(fields[b"s"]), int(fields[b"i"])
         )
         final = b"c=biws,r=" + fields[b"r"]
-    except (KeyError, ValueError, OverflowError):
+    except KeyError, ValueError, OverflowError:
         raise AccessError("invalid response: the SCRAM challenge is malformed") from None
     signed = b",".join((first, challenge, final))
     client_key, server_key = (hmac.digest(key, of, digest) for of in (b"Client Key", b"Server Key"))

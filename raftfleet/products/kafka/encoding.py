@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import struct
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from raftfleet.systems.protocol import AccessError
 
@@ -11,8 +11,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
 __all__ = ["Reader", "array", "compact_size", "pack", "string"]
-
-T = TypeVar("T")
 
 
 def pack(layout: str, *values: int) -> bytes:
@@ -75,7 +73,7 @@ class Reader:
         """Read a sequence of bytes that is preceded by its length."""
         return self.take(self._size("i"))
 
-    def array(self, element: Callable[[], T]) -> list[T]:
+    def array[T](self, element: Callable[[], T]) -> list[T]:
         """Read an array, by calling ``element`` once for each of its elements."""
         return [element() for _ in range(self._size("i"))]
 

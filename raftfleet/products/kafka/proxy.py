@@ -122,7 +122,7 @@ def _receive(sock: socket.socket) -> bytes | None:
     sock.settimeout(0)
     try:
         return sock.recv(_BLOCK) or None
-    except (BlockingIOError, ssl.SSLWantReadError):
+    except BlockingIOError, ssl.SSLWantReadError:
         return b""
     finally:
         sock.settimeout(None)

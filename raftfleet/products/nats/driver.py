@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from nats.aio.client import Client as Nats
 from nats.errors import Error as NatsError
@@ -29,7 +29,6 @@ __all__ = ["NatsClient", "NatsConnection", "log_in"]
 silence("nats")
 silence("asyncio")  # it warns whenever a TLS connection of nats-py ends
 
-T = TypeVar("T")
 
 _OPTIONS: Final = ("token", "bucket", "replicas")
 _NOT_CLUSTERED: Final = 10074  # "replicas > 1 not supported in non-clustered mode"
@@ -65,7 +64,7 @@ class NatsConnection:
         if not self._failure.done():
             self._failure.set_result(error or self.nats.last_error or EOFError("connection closed"))
 
-    def run(self, operation: Coroutine[Any, Any, T], timeout: float = 0.0) -> T:
+    def run[T](self, operation: Coroutine[Any, Any, T], timeout: float = 0.0) -> T:
         """Run an operation until it ends, the connection fails or the timeout expires."""
         timeout = timeout or self._timeout
         task = self.loop.create_task(operation)

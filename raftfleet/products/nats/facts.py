@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.systems.facts.lockouts import access, is_loopback, restriction
 from raftfleet.systems.facts.unknown import UnknownFactError
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
 
-Json: TypeAlias = "Mapping[str, Any]"
+type Json = Mapping[str, Any]
 
 _COMMENT_LINE: Final = re.compile(r"^\s*(#|//).*", re.MULTILINE)
 _DIRECTORY_RESOLVER: Final = re.compile(r"""resolver["']?[\s:=]*[{$]""", re.IGNORECASE)

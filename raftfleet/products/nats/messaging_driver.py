@@ -161,7 +161,7 @@ class JetstreamClient(MessagingClient):
                 try:
                     # With a larger batch, nats-py holds messages back until the timeout.
                     messages = await pulling.fetch(1, 2 * _ATTEMPT)
-                except (TimeoutError, ServiceUnavailableError):
+                except TimeoutError, ServiceUnavailableError:
                     # A consumer without a leader can fail every request without a delay.
                     await asyncio.sleep(began + _RETRY_INTERVAL - time.monotonic())
                 else:

@@ -164,7 +164,7 @@ def _rejected(text: str, provided: Sequence[str]) -> list[str]:
             for key in entry["definition"]
             if key.startswith("federation")
         }
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         return ["the file of definitions is not valid JSON in RabbitMQ's format"]
     return [
         f"the definitions use {name}, which no running plugin provides"

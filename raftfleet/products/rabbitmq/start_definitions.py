@@ -64,7 +64,7 @@ def imported_definitions(
             text = text[end:].lstrip()
             for name, entries in sections.items():
                 entries.extend(map(dict, document.get(name) or ()))
-    except (ValueError, TypeError, AttributeError):
+    except ValueError, TypeError, AttributeError:
         reason = f"{definitions_file} is not valid JSON in RabbitMQ's format"
         raise UnknownFactError(reason, gap=Gap.OUT_OF_SCOPE) from None
     return sections

@@ -45,7 +45,7 @@ def read_accounts(at: Access, timeout: float) -> list[Mapping[str, Any]]:
         credentials = listed(_SCRAM, 1, _KAFKA_TENANT)
         acls = listed("mqtt.MqttService/ListAcl", 2)
         return with_digests(_accounts(users, credentials, acls))
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise UnknownFactError("RobustMQ returned them in an unsupported format") from None
 
 

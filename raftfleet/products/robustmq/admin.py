@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import time
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 from urllib.parse import urlencode
 
 import msgspec
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Access, Answer, WriteOutcome
 
-    T = TypeVar("T")
 
 __all__ = ["Admin", "AdminError", "Broker", "Info", "Tenant"]
 
@@ -140,7 +139,7 @@ class Admin:
             )
         return page.data
 
-    def _read(self, path: str, kind: type[T], timeout: float) -> T:
+    def _read[T](self, path: str, kind: type[T], timeout: float) -> T:
         response = self.ask("GET", path, timeout=timeout)
         return _decoded(_data(response), kind, path)
 
@@ -228,7 +227,7 @@ def _exists(reason: str, name: str) -> bool:
 def _data(response: Answer) -> msgspec.Raw:
     try:
         envelope = msgspec.json.decode(response.body, type=_Envelope)
-    except (msgspec.MsgspecError, RecursionError):
+    except msgspec.MsgspecError, RecursionError:
         shown = response.body[:80].decode("utf-8", "replace")
         reason = f"HTTP status {response.status} with {shown!r}, which is not an admin API response"
         raise AdminError(reason, response.status) from None
@@ -238,7 +237,7 @@ def _data(response: Answer) -> msgspec.Raw:
     return envelope.data
 
 
-def _decoded(data: msgspec.Raw, kind: type[T], path: str) -> T:
+def _decoded[T](data: msgspec.Raw, kind: type[T], path: str) -> T:
     try:
         return msgspec.json.decode(data, type=kind)
     except (msgspec.MsgspecError, RecursionError) as error:

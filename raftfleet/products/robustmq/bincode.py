@@ -18,7 +18,7 @@ class Bincode:
         """Read values with these format characters of the module `struct`."""
         try:
             values = struct.unpack_from(f"<{codes}", self._data, self._offset)
-        except (struct.error, OverflowError):
+        except struct.error, OverflowError:
             raise ValueError("the struct is truncated") from None
         self._offset += struct.calcsize(f"<{codes}")
         return values

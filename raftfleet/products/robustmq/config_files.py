@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from pathlib import PurePosixPath
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -24,8 +24,8 @@ VERSION = PurePosixPath("config/version.ini")
 _HEADER = "# Written by raftfleet for {name}; the next deployment overwrites it.\n\n"
 _KEPT_DAYS = 50
 
-Scalar: TypeAlias = str | int | float | bool
-Table: TypeAlias = "Mapping[str, Scalar | list[str] | list[dict[str, str]] | Table]"
+type Scalar = str | int | float | bool
+type Table = Mapping[str, Scalar | list[str] | list[dict[str, str]] | Table]
 
 
 def files_of(settings: Settings, version: str) -> dict[PurePosixPath, str]:

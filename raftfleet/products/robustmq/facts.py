@@ -92,7 +92,7 @@ def next_settings(
     for key, variable in overrides.items():
         try:  # YAML reads TOML's scalars and arrays, and also text without quotes
             settings[key] = yaml.safe_load(next_environment[variable])
-        except (yaml.YAMLError, ValueError):
+        except yaml.YAMLError, ValueError:
             raise UnknownFactError(f"cannot parse the value of {variable}") from None
     if not isinstance(settings["roles"], (list, str)):
         raise UnknownFactError(f"`roles` in {settings_source} is not a list")

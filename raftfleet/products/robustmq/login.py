@@ -103,7 +103,7 @@ class Login:
             )
         try:
             granted = msgspec.json.decode(response.body, type=_Granted).data
-        except (msgspec.MsgspecError, RecursionError):
+        except msgspec.MsgspecError, RecursionError:
             granted = _Token("", 0)
         if not _sendable(granted.token):
             # Do not show the response, because it may contain a token.

@@ -62,5 +62,5 @@ def _server_info(at: Access, timeout: float) -> _Server:
         return _Server()
     try:
         return msgspec.json.decode(response.body, type=_Response).result.server_info
-    except (msgspec.MsgspecError, RecursionError):
+    except msgspec.MsgspecError, RecursionError:
         return _Server()

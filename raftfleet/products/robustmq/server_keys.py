@@ -9,7 +9,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import TypeAlias
 
 import msgspec
 
@@ -32,7 +31,7 @@ def server_keys_data() -> dict[str, dict[str, object]]:
     return {str(key): dict(value) for key, value in loaded.items()}
 
 
-Value: TypeAlias = str | int | float | bool | list[str] | dict[str, str]
+type Value = str | int | float | bool | list[str] | dict[str, str]
 
 # TOML's integers are signed 64-bit, even where the broker accepts larger ones.
 _MAXIMUM = {"port": 0xFFFF, "u16": 0xFFFF, "u32": 0xFFFF_FFFF, "u64": 2**63 - 1}

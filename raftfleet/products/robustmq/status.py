@@ -190,7 +190,7 @@ class Leadership:
         start = max(0, response.text.find('{"'))
         try:
             _, end = json.JSONDecoder().raw_decode(response.text, start)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             raise AccessError(
                 "the node's response to ClusterStatus, RobustMQ's status request, contains no status"
             ) from None
@@ -274,7 +274,7 @@ def info_view(response: Answer, node_id: str) -> dict[str, GroupStatus] | None:
     try:
         groups = _INFO.decode(response.body).data.meta
         return _status_of_node(groups, node_id) if groups else None
-    except (msgspec.MsgspecError, AccessError, RecursionError):
+    except msgspec.MsgspecError, AccessError, RecursionError:
         return None
 
 

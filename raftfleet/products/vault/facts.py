@@ -6,7 +6,7 @@ The patterns match a configuration in HCL or in JSON, also one with a syntax err
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.systems.facts.unknown import UnknownFactError
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 
-Json: TypeAlias = "Mapping[str, Any]"
+type Json = Mapping[str, Any]
 
 _STRING: Final = r'"(?:\\.|[^"\\\n])*"'
 _COMMENT: Final = r"(?:#|//).*|/[*][\s\S]*?[*]/"

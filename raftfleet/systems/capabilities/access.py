@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Protocol, TypeAlias, runtime_checkable
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -84,7 +84,7 @@ class CasMismatch:
     """A compare-and-swap or lock operation had no effect because its precondition was false."""
 
 
-WriteOutcome: TypeAlias = Ack | Refused | Unknown
+type WriteOutcome = Ack | Refused | Unknown
 """The outcome of a write from the client's point of view."""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.marked import MarkedStr
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from .description import Description
     from .queries import QueryTemplate
 
-Values: TypeAlias = "Mapping[str, str | int | list[str] | ResponseVariables]"
+type Values = Mapping[str, str | int | list[str] | ResponseVariables]
 """The values to insert into a query template, such as ``key`` and ``value``, by name."""
 
 __all__ = [

@@ -7,7 +7,7 @@ import weakref
 from concurrent.futures import wait
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import UsageError
 from raftfleet.inventory import mark_of
@@ -35,7 +35,6 @@ if TYPE_CHECKING:
 
 __all__ = ["ClientWrites"]
 
-T = TypeVar("T")
 
 _TIMEOUT: Final = 5.0
 """The minimum `Target.timeout`. A connection is reused for operations with different timeouts."""
@@ -200,14 +199,14 @@ class ClientWrites:
             return outcome
         return Unknown("the client's `write` must return Ack(), Refused(...) or Unknown(...)")
 
-    def _call(self, at: Access, operation: Callable[[Client], T], timeout: float) -> T:
+    def _call[T](self, at: Access, operation: Callable[[Client], T], timeout: float) -> T:
         """Run ``operation`` with a connected client. Raise `AccessError` on failure or timeout."""
         running = in_background(lambda: self._run(at, operation, max(timeout, _TIMEOUT)))
         if not wait([running], timeout).done:
             raise AccessError(f"no response within {timeout:g} s")
         return running.result()
 
-    def _run(self, at: Access, operation: Callable[[Client], T], timeout: float) -> T:
+    def _run[T](self, at: Access, operation: Callable[[Client], T], timeout: float) -> T:
         with self._lock:
             idle = self._idle.setdefault(at, [])
             connection = idle.pop() if idle else None

@@ -34,7 +34,7 @@ def _lines(text: str) -> dict[str, Any]:
 def _yaml(text: str) -> dict[str, Any]:
     try:
         config = yaml.safe_load(text)
-    except (yaml.YAMLError, ValueError, RecursionError):
+    except yaml.YAMLError, ValueError, RecursionError:
         return {}
     return config if isinstance(config, dict) else {}
 
@@ -42,7 +42,7 @@ def _yaml(text: str) -> dict[str, Any]:
 def _toml(text: str) -> dict[str, Any]:
     try:
         return dotted_keys(tomllib.loads(text))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
 
 

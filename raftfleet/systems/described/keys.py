@@ -7,7 +7,7 @@ attribute of the same name, and provides its text in docs/reference/description-
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Self, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Self, cast
 
 from msgspec.structs import replace
 
@@ -41,9 +41,7 @@ __all__ = [
     "word",
 ]
 
-_T = TypeVar("_T")
-_K = TypeVar("_K", bound="Keys")
-Parser = Callable[["Keys", str], _T]
+type Parser[T] = Callable[[Keys, str], T]
 """A function that parses the value of the named key of a section."""
 
 ANSWER: Final = ("answer", "json", "status", "fields")
@@ -95,12 +93,12 @@ class _Key:
         return vars(keys).setdefault(self.attribute, self.parse(keys, self.name))
 
 
-def key(parse: Parser[_T], *, required: bool = False) -> _T:
+def key[T](parse: Parser[T], *, required: bool = False) -> T:
     """Declare a key. The docstring after it is its text in the reference."""
-    return cast("_T", _Key(parse, required=required))
+    return cast("T", _Key(parse, required=required))
 
 
-def parsed_key(*, required: bool = False) -> Callable[[Callable[[Any], _T]], _T]:
+def parsed_key[T](*, required: bool = False) -> Callable[[Callable[[Any], T]], T]:
     """Declare a key whose value the decorated method parses."""
     return lambda method: key(lambda keys, _: method(keys), required=required)
 
@@ -151,20 +149,20 @@ class Seconds(Record, frozen=True):
     mark: Mark | None
 
 
-def nested(kind: type[_K], *both: str, **names: Iterable[str]) -> Parser[_K]:
+def nested[K: Keys](kind: type[K], *both: str, **names: Iterable[str]) -> Parser[K]:
     """Return the parser of a section. The other arguments are those of `Context.adding`."""
     return lambda keys, name: kind.under(keys.section, name, keys.context.adding(*both, **names))
 
 
-def optional(parse: Parser[_T]) -> Parser[_T | None]:
+def optional[T](parse: Parser[T]) -> Parser[T | None]:
     """Return a parser that yields None if the key is absent."""
     return lambda keys, name: parse(keys, name) if name in keys.section else None
 
 
-def named(parse: Parser[_T]) -> Parser[dict[str, _T]]:
+def named[T](parse: Parser[T]) -> Parser[dict[str, T]]:
     """Return the parser of a mapping whose keys the user chooses."""
 
-    def parse_all(keys: Keys, name: str) -> dict[str, _T]:
+    def parse_all(keys: Keys, name: str) -> dict[str, T]:
         entries = Keys(keys.section.names(name), keys.context)
         return {entry: parse(entries, entry) for entry in entries.section}
 

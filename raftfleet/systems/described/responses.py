@@ -59,7 +59,7 @@ class ResponseVariables(Mapping[str, Any]):
     def _json(self) -> Any:
         try:
             return msgspec.json.decode(self._text)
-        except (msgspec.MsgspecError, RecursionError):
+        except msgspec.MsgspecError, RecursionError:
             shown = self._text[:_SHOWN]
             raise NotJsonError(f"the response is not JSON: {shown!r}", None) from None
 

@@ -61,7 +61,7 @@ class StatusView:
     @property
     def denials(self) -> list[DeniedError | None]:
         """For each of the latest responses, an error if it denies access, and otherwise None."""
-        return [*map(self._client.denial, self._asks, self.responses)]
+        return [*map(self._client.denial, self._asks, self.responses, strict=False)]
 
     def parse_responses(self, responses: Sequence[Response]) -> dict[str, GroupStatus]:
         """Return the node's role, term and log position in each Raft group, from its responses.

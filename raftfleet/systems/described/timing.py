@@ -87,7 +87,7 @@ def seconds_of(description: Description, node: Node, given: Seconds) -> float:
     value = Scope((settings_of(description, node),)).template(given.template)
     try:
         seconds = float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         seconds = -1.0
     if seconds < 0:
         text = f"{node.name}: {given.name} must be a number of seconds, not {value!r}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from concurrent.futures import Future, wait
 from contextlib import suppress
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from raftfleet.systems.client import Client
 from raftfleet.systems.protocol import Refused, UnsentError
@@ -23,13 +23,11 @@ if TYPE_CHECKING:
 
 __all__ = ["LibraryClient", "in_background"]
 
-Connection = TypeVar("Connection")
-T = TypeVar("T")
 
 _BATCH = 500
 
 
-class LibraryClient(Client, Generic[Connection]):
+class LibraryClient[Connection](Client):
     """A client that wraps a library's connection. ``servers`` are tried in order when connecting."""
 
     has_timeouts = True
@@ -104,7 +102,7 @@ class LibraryClient(Client, Generic[Connection]):
         batches = self.in_batches(self.get, keys)
         return {key: value for values in batches for key, value in values.items()}
 
-    def in_batches(
+    def in_batches[T](
         self, operation: Callable[[Connection, Sequence[str]], T], keys: Sequence[str]
     ) -> list[T]:
         """Run ``operation`` with the connection for each batch of keys, and return the results."""
@@ -114,7 +112,7 @@ class LibraryClient(Client, Generic[Connection]):
 
         return [run(keys[start : start + _BATCH]) for start in range(0, len(keys), _BATCH)]
 
-    def call(self, operation: Callable[[Connection], T]) -> T:
+    def call[T](self, operation: Callable[[Connection], T]) -> T:
         """Run ``operation`` with the connection, and raise `TimeoutError` if it takes too long."""
         connection = self._open() if self._connection is None else self._connection
         if self.has_timeouts:
@@ -150,6 +148,6 @@ class LibraryClient(Client, Generic[Connection]):
         raise TimeoutError(f"no response within {timeout:.2g} s")
 
 
-def in_background(function: Callable[[], T]) -> Future[T]:
+def in_background[T](function: Callable[[], T]) -> Future[T]:
     """Call a function in a daemon thread. An executor's threads would delay the program's exit."""
     return submit("driver", function)

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import enum
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 from .general import connected_voters, distinct, vital_links
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-Json: TypeAlias = "Mapping[str, Any]"
+type Json = Mapping[str, Any]
 
 
 class LinkCause(enum.StrEnum):

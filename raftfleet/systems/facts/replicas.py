@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from raftfleet.journal.replicas import Replica
 
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 
-Json: TypeAlias = "Mapping[str, Any]"
+type Json = Mapping[str, Any]
 
 
 def can_replace(differences: Sequence[Json], keeps_quorum: bool) -> bool:  # noqa: FBT001 - for templates

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import glob
 import re
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.systems.facts.peers import split
 
@@ -23,7 +23,7 @@ __all__ = [
     "setting_paths",
 ]
 
-Json: TypeAlias = "Mapping[str, Any]"
+type Json = Mapping[str, Any]
 
 MEBIBYTE: Final = 2**20
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NoReturn, TypeVar
+from typing import TYPE_CHECKING, NoReturn
 
 import pytest
 
@@ -34,8 +34,6 @@ SETTLING = 30.0
 """The time limit in seconds for the nodes to agree on their status or to replicate a write."""
 _PAUSE = 0.02
 
-Part = TypeVar("Part")
-
 
 def breach(rule: str, message: str) -> NoReturn:
     """Fail an adapter test, with a reference to the requirement in `protocol.py` that was violated.
@@ -48,7 +46,7 @@ def breach(rule: str, message: str) -> NoReturn:
     )
 
 
-def part(implementation: Part | None, name: str, system: System) -> Part:
+def part[Part](implementation: Part | None, name: str, system: System) -> Part:
     """Return an optional adapter component, such as `system.logs`, or skip the test if it is None."""
     if implementation is None:
         pytest.skip(f"the adapter of {system.name} does not implement `{name}`")

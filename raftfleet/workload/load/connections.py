@@ -10,7 +10,7 @@ import os
 import re
 import ssl
 import time
-from typing import TYPE_CHECKING, TypeAlias, cast
+from typing import TYPE_CHECKING, cast
 
 import httptools
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Pool", "Result"]
 
-Result: TypeAlias = tuple[int, bytes] | AccessError
+type Result = tuple[int, bytes] | AccessError
 """A response's HTTP status (0 for TCP) and body, or the reason why there was no response."""
 
 _CONNECT_TIMEOUT = 3.0
@@ -185,7 +185,7 @@ class _Connection(asyncio.BufferedProtocol):
         else:
             try:
                 self._parser.feed_data(_BUFFER[:nbytes])
-            except (httptools.HttpParserError, httptools.HttpParserUpgrade):
+            except httptools.HttpParserError, httptools.HttpParserUpgrade:
                 self.fail("the response is not valid HTTP")
                 return
         if self._status is not None:

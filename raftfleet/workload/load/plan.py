@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from msgspec import field
 
@@ -44,5 +44,5 @@ class Plan(Record, frozen=True):
     codecs: Mapping[str, Codec] = field(default_factory=dict)
 
 
-Locate: TypeAlias = "Callable[[str, int], Address | None]"
+type Locate = Callable[[str, int], Address | None]
 """Returns the address of a node's port, given their name and number, or None if it needs SSH."""

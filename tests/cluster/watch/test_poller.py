@@ -26,7 +26,7 @@ from raftfleet.systems.protocol import AccessError, SeenStatus
 from raftfleet.testing.story_system import story_cluster
 from raftfleet.testing.system import FakeSystem, toy_node, toy_status
 from raftfleet.util.clock import FakeClock
-from tests.cluster.bench import E, events_of
+from tests.cluster.bench import events_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -80,7 +80,7 @@ class Watched:
             due = self.poller.poll()
             self.clock.advance(max(0.0, due - self.clock.monotonic()))
 
-    def all(self, kind: type[E]) -> list[E]:
+    def all[E](self, kind: type[E]) -> list[E]:
         return events_of(self.recorder, kind)
 
     def record(self, event: Event) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 import re
 from collections import Counter
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -21,7 +21,7 @@ from tests.judge.metrics.test_prometheus_files import ALERTS, RECORDED
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-Values: TypeAlias = "dict[str, float]"
+type Values = dict[str, float]
 """A query's result. A key is the values of the labels that differ between series of one cluster."""
 
 _SAME_IN_ALL_SERIES = {"cluster", "drill", "group", "cause"}

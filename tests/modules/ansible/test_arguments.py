@@ -33,7 +33,7 @@ UNIT = (
 )
 TEXT_FILE = f"path/dest/destfile/name {KEPT} {FILE}"
 
-# What the modules of ansible-core 2.19 take, each with its other names behind slashes.
+# What the modules of ansible-core 2.22 take, each with its other names behind slashes.
 THEIRS = {
     "apt": "package/pkg/name state update_cache/update-cache update_cache_retries"
     " update_cache_retry_max_delay cache_valid_time purge deb default_release/default-release"
@@ -71,7 +71,7 @@ THEIRS = {
     "add_host": "name/host/hostname groups/group/groupname",
     "assert": "that fail_msg/msg success_msg quiet",
     "blockinfile": f"{TEXT_FILE} state block/content marker marker_begin marker_end insertafter"
-    " insertbefore prepend_newline append_newline create",
+    " insertbefore prepend_newline append_newline create encoding",
     "command": f"cmd argv {CONDITIONS} stdin stdin_add_newline strip_empty_ends"
     " expand_argument_vars executable",
     "copy": f"src content dest remote_src force follow local_follow checksum directory_mode decrypt"
@@ -90,7 +90,7 @@ THEIRS = {
     "include_vars": "file dir name depth files_matching ignore_files extensions"
     " ignore_unknown_extensions hash_behaviour",
     "lineinfile": f"{TEXT_FILE} state line/value regexp/regex search_string backrefs insertafter"
-    " insertbefore create firstmatch",
+    " insertbefore create firstmatch encoding",
     "pause": "seconds minutes prompt echo",
     "ping": "data",
     "replace": f"{TEXT_FILE} regexp replace after before encoding",
@@ -100,9 +100,9 @@ THEIRS = {
     "set_stats": "data per_host aggregate",
     "setup": "gather_subset filter fact_path gather_timeout",
     "shell": f"cmd executable {CONDITIONS} stdin stdin_add_newline",
-    "slurp": "src/path",
+    "slurp": "src/path armor",
     "stat": "path/dest/name follow get_checksum checksum_algorithm/checksum/checksum_algo"
-    " get_mime/mime/mime_type/mime-type get_attributes/attr/attributes",
+    " get_mime/mime/mime_type/mime-type get_attributes/attr/attributes get_selinux_context",
     "systemd": UNIT,
     "systemd_service": UNIT,
     "tempfile": "state path prefix suffix",
@@ -170,6 +170,8 @@ REFUSED = {
     "yum": {"security", "bugfix"},
     "uri": {"unix_socket"},
     "get_url": {"sha256sum", "thirsty"},
+    "slurp": {"armor"},
+    "stat": {"get_selinux_context"},
 }
 OF_FILES = {"attributes", "attr"}
 

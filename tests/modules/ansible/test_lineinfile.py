@@ -264,6 +264,9 @@ class TestReplace:
         conf.write_bytes("grün\n".encode("latin-1"))
         bench.run("replace", path=str(conf), regexp="ü", replace="ä", encoding="latin-1")
         assert conf.read_bytes() == "grän\n".encode("latin-1")
+        bench.run("lineinfile", path=str(conf), regexp="ä", line="ö", encoding="latin-1")
+        bench.run("blockinfile", path=str(conf), block="ß", marker="{mark}", encoding="latin-1")
+        assert conf.read_bytes() == "ö\nBEGIN\nß\nEND\n".encode("latin-1")
         assert "not text in nonsense" in bench.failure(
             "replace", path=str(conf), regexp="x", encoding="nonsense"
         )

@@ -146,7 +146,7 @@ class Cluster(ProductCluster):
             with closing(HTTPSConnection(address, 8333, timeout=10, context=self.tls)) as client:
                 client.request("GET", f"/{path}")
                 return json.load(client.getresponse())
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return {}
 
     def await_healthy(self) -> None:

@@ -191,7 +191,7 @@ class Cluster(ProductCluster):
                 if number % 4 == 0:
                     with self.channel(follower) as channel:
                         rotate(channel, number)
-            except (AMQPError, OSError):
+            except AMQPError, OSError:
                 return False
             return True
 

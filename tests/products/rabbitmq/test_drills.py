@@ -211,7 +211,9 @@ def test_the_state_shows_each_kind_of_damage(cluster: Cluster) -> None:
         changes = compare_data(before, cluster.audit().facts.data, Circumstances(strict=True))
         texts = sorted(change.text for change in changes if change.effect is not Effect.CHANGED)
         print(*texts, sep="\n")  # noqa: T201 - shown on failure
-        return len(texts) == len(expected) and all(map(str.startswith, texts, expected))
+        return len(texts) == len(expected) and all(
+            map(str.startswith, texts, expected, strict=False)
+        )
 
     eventually(is_reported, 10)
     cluster.evaluate("n3", "ra:restart_server(quorum_queues, {'%2F_stopped', node()})")

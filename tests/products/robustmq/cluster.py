@@ -211,7 +211,7 @@ class Cluster(ProductCluster):
             try:
                 admin.request("POST", f"/api/{path}", json.dumps(body), headers)
                 return json.load(admin.getresponse())["data"]
-            except (OSError, http.client.HTTPException):
+            except OSError, http.client.HTTPException:
                 return None
 
     def store_large_values(self) -> str:

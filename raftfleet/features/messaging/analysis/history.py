@@ -6,7 +6,7 @@ import math
 from collections import defaultdict
 from functools import cached_property
 from itertools import pairwise
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from raftfleet.features.messaging import events as ev
 from raftfleet.journal.events import ClusterGeneration, CoverageSampled
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
 
 __all__ = ["History", "MessageId", "id_of"]
 
-E = TypeVar("E", bound="Event")
 
 _LATE: Final = 0.1
 """A send that begins this many seconds after it could have begun shows a stalled controller."""
@@ -68,7 +67,7 @@ class History:
         self.sent = {id_of(send): send for send in self.sends}
         self.wiped = max((event.t for event in window.of(ClusterGeneration)), default=-math.inf)
 
-    def of(self, kind: type[E]) -> list[E]:
+    def of[E: Event](self, kind: type[E]) -> list[E]:
         """Return this workload's events of one type."""
         name = self.described.workload
         return [event for event in self.window.of(kind) if getattr(event, "workload", "") == name]

@@ -85,5 +85,10 @@ class MessagingConnection(BaseConnection):
 
 def _is_message(value: object) -> bool:
     return isinstance(value, Message) and all(
-        map(isinstance, (value.partition, value.payload, value.offset), (str, bytes, int | None))
+        map(
+            isinstance,
+            (value.partition, value.payload, value.offset),
+            (str, bytes, int | None),
+            strict=False,
+        )
     )

@@ -62,6 +62,6 @@ def read_facts(output: str) -> dict[str, Any]:
     for name, text in sections.items():
         try:
             facts |= _READERS[name](text, facts)
-        except (ValueError, IndexError, KeyError):
+        except ValueError, IndexError, KeyError:
             continue
     return facts

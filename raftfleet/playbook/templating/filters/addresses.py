@@ -5,7 +5,7 @@ from __future__ import annotations
 import ipaddress
 import re
 from ipaddress import IPv4Address, IPv6Address
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.playbook.templating.values import kind_of
 from raftfleet.util.record import Record
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ADDRESSES", "ParsedAddress", "ipcut", "is_global", "mac_digits", "parse_address"]
 
-Network: TypeAlias = "IPv4Network | IPv6Network"
+type Network = IPv4Network | IPv6Network
 _HIGHEST_IPV4: Final = 2**32 - 1
 _NUMBER: Final = re.compile(r"(\d+)(/.+)?")
 _SIX_TO_FOUR: Final = ipaddress.ip_network("2002::/16")

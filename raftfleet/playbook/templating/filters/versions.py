@@ -5,7 +5,7 @@ from __future__ import annotations
 import operator
 import re
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -38,7 +38,7 @@ _OPERATORS: dict[str, Callable[[int, int], bool]] = {
 }  # fmt: skip
 
 
-_Parts: TypeAlias = list[Any]
+type _Parts = list[Any]
 
 
 def _strict(text: str) -> _Parts:

@@ -59,6 +59,6 @@ def gcache(provider: Mapping[str, str], counters: Mapping[str, str]) -> dict[str
     try:
         size = FILTERS["human_to_bytes"](provider["gcache.size"].upper())
         written = int(counters["wsrep_replicated_bytes"]) + int(counters["wsrep_received_bytes"])
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise UnknownFactError("cannot read gcache.size or the replicated bytes") from None
     return {"size": size, "seconds": int(counters["Uptime"]), "written": written}

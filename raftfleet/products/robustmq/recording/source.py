@@ -6,7 +6,7 @@ import gzip
 import zlib
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 from msgspec.structs import replace
@@ -28,7 +28,6 @@ __all__ = ["EPOCH", "GROUPS", "Declared", "Recording", "read_recording"]
 EPOCH = 1000.0
 """The seconds added to every timestamp of an imported recording, to keep all times positive."""
 GROUPS = ("data_0", "metadata_0", "offset_0")
-E = TypeVar("E", bound=ev.Event)
 
 
 class Declared(msgspec.Struct, frozen=True):
@@ -109,7 +108,7 @@ class Recording:
         """
         return EPOCH + self.begin + wall - float(self.setup["wall"])
 
-    def stamped(self, event: E) -> E:
+    def stamped[E: ev.Event](self, event: E) -> E:
         """Return a copy of an event with ``wall`` (Unix time) computed from its monotonic time ``t``."""
         return replace(event, wall=round(self.wall(event.t - EPOCH), 4))
 

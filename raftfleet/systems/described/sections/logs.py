@@ -90,7 +90,7 @@ class LogsSection(Keys, heading="`logs`"):
             return None
         try:
             return ZoneInfo(str(name)) if name else UTC
-        except (OSError, ValueError):
+        except OSError, ValueError:
             raise self.section.error(
                 "zone",
                 f"has the unknown value {str(name)!r}",
