@@ -29,11 +29,13 @@ if TYPE_CHECKING:
     from raftfleet.transport.protocol import Transport
     from raftfleet.transport.via import Router
 
-__all__ = ["BaseConnection", "ClientError", "Connector", "describe_error"]
+__all__ = ["ADMIN_SECONDS", "BaseConnection", "ClientError", "Connector", "describe_error"]
 
 _log = logging.getLogger(__name__)
 
 
+ADMIN_SECONDS: Final = 60.0
+"""The additional time that a client gets to create or delete its objects, such as partitions."""
 _TIMEOUTS_PER_CALL: Final = 3
 """A call is abandoned after this many timeouts, because a client may try several servers in turn."""
 _MOST_CONNECTIONS: Final = 200

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from raftfleet.systems.client import Client
 from raftfleet.systems.protocol import Ack, Refused, Unknown
-from raftfleet.workload.connection import BaseConnection, ClientError
+from raftfleet.workload.connection import ADMIN_SECONDS, BaseConnection, ClientError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -14,9 +14,6 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import WriteOutcome
 
 __all__ = ["Connection"]
-
-_SET_UP_SECONDS: Final = 60.0
-"""The additional time for a standard client's `set_up`, which is not repeated as an endpoint's is."""
 
 
 class Connection(BaseConnection, Client):
@@ -28,7 +25,8 @@ class Connection(BaseConnection, Client):
 
     def set_up(self) -> None:
         """Create the objects that hold the keys, such as a table."""
-        self._call("set_up", extra_seconds=_SET_UP_SECONDS if self.target.standard else 0.0)
+        # An endpoint's `set_up` is repeated, so it needs no additional time.
+        self._call("set_up", extra_seconds=ADMIN_SECONDS if self.target.standard else 0.0)
 
     def write(self, key: str, value: str) -> WriteOutcome:
         """Write a key. The outcome is `Refused` if no connection could be opened."""

@@ -6,15 +6,13 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.systems.messaging import Confirmed, Message
 from raftfleet.systems.protocol import Refused, Unknown
-from raftfleet.workload.connection import BaseConnection, ClientError
+from raftfleet.workload.connection import ADMIN_SECONDS, BaseConnection, ClientError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 __all__ = ["MessagingConnection"]
 
-_ADMIN_SECONDS: Final = 60.0
-"""The additional time that a client gets to create or delete all its partitions."""
 _RETRY_SECONDS: Final = 300.0
 """The additional time for a send by a library that finds the new leader and retries by itself."""
 
@@ -28,11 +26,11 @@ class MessagingConnection(BaseConnection):
 
     def check_permissions(self) -> None:
         """Log in and check that the broker would permit the drill's requests. This changes nothing."""
-        self._call("check_permissions", extra_seconds=_ADMIN_SECONDS)
+        self._call("check_permissions", extra_seconds=ADMIN_SECONDS)
 
     def set_up(self) -> None:
         """Create the drill's topics or queues."""
-        self._call("set_up", extra_seconds=_ADMIN_SECONDS)
+        self._call("set_up", extra_seconds=ADMIN_SECONDS)
 
     def send(
         self, partition: str, payload: bytes, *, retries: bool
@@ -80,7 +78,7 @@ class MessagingConnection(BaseConnection):
 
     def clean_up(self, subscriptions: Sequence[str]) -> None:
         """Delete these subscriptions and the drill's topics or queues."""
-        self._call("clean_up", list(subscriptions), extra_seconds=_ADMIN_SECONDS)
+        self._call("clean_up", list(subscriptions), extra_seconds=ADMIN_SECONDS)
 
 
 def _is_message(value: object) -> bool:
