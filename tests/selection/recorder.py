@@ -75,7 +75,7 @@ class _Loader(SourceFileLoader):
             spec.loader = cls(name, spec.origin)
         return spec
 
-    def source_to_code(self, data, path, **_):
+    def source_to_code(self, data, path, *_, **__):
         module = ast.parse(data, path)
         for name, function in functions(module):
             entry = repr(f"{path.removeprefix(_root)}::{name}")
