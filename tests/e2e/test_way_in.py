@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import cProfile
 import re
-import threading
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -33,23 +32,11 @@ def section(title: str) -> str:
 @contextmanager
 def files_run() -> Iterator[set[Path]]:
     """Collect the files of all functions that run, in all threads, until the end of the block."""
-    profiles: list[cProfile.Profile] = []
-
-    def start(*_: object) -> None:
-        profiles.append(cProfile.Profile())
-        profiles[-1].enable()
-
     files: set[Path] = set()
-    threading.setprofile(start)
-    start()
-    try:
+    with cProfile.Profile() as profile:
         yield files
-    finally:
-        profiles[0].disable()
-        threading.setprofile(None)
-        for profile in profiles:
-            codes = (entry.code for entry in profile.getstats())
-            files |= {Path(code.co_filename) for code in codes if not isinstance(code, str)}
+    codes = (entry.code for entry in profile.getstats())
+    files |= {Path(code.co_filename) for code in codes if not isinstance(code, str)}
 
 
 @pytest.mark.parametrize("title", ["Follow a drill", "Where is ..."])

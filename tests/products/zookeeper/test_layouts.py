@@ -104,7 +104,9 @@ def test_an_ensemble_under_an_init_script(tmp_path: Path) -> None:
         assert warnings <= findings_of(result).keys()
         assert {"unit-cannot-start", "start-would-fail", "start-at-risk"} <= {*result.passed}
         assert {"invalid-configuration", "missing-file", "config-file-changed"} <= {*result.passed}
-        hosts.on("n1", "update-rc.d zookeeper defaults; systemctl daemon-reload; rm /usr/bin/java")
+        hosts.on("n1", "update-rc.d zookeeper defaults; systemctl daemon-reload")
+        # With another `java` on the PATH, the audit cannot be certain that the start would fail.
+        hosts.on("n1", "rm -f /usr/bin/java /usr/local/bin/java")
         findings = findings_of(audit(hosts.fleet))
         assert findings["start-would-fail"].items == ("/usr/bin/java",)
         assert hosts.addresses["n1"] not in findings["not-started-at-boot"].nodes
