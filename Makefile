@@ -96,7 +96,7 @@ lint: packages-test $(VENV)/.dev
 	else echo "skipped shellcheck: run apt-get install shellcheck"; fi
 
 docs: $(VENV)/.docs
-	@NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build
+	@NO_MKDOCS_2_WARNING=1 DISABLE_MKDOCS_2_WARNING=true $(BIN)/mkdocs build
 	@echo "open site/index.html"
 
 # Resumes after an interruption. OPTIONS=--help lists the options.

@@ -8,6 +8,7 @@ import shlex
 import sqlite3
 import subprocess
 from base64 import b64decode
+from contextlib import closing
 from typing import TYPE_CHECKING
 from urllib.parse import unquote
 
@@ -30,7 +31,8 @@ def _by_shell(text: str) -> str:
 
 
 def _by_sql(text: str) -> str:
-    found: str = sqlite3.connect(":memory:").execute(f"SELECT {text}").fetchone()[0]
+    with closing(sqlite3.connect(":memory:")) as database:
+        found: str = database.execute(f"SELECT {text}").fetchone()[0]
     return found
 
 
