@@ -114,7 +114,7 @@ class ProgramQuery:
     port: int = 0
 
 
-type Query = HttpQuery | TcpQuery | ProgramQuery
+Query = HttpQuery | TcpQuery | ProgramQuery  # public, and `isinstance` rejects a `type` alias
 type Request = HttpQuery | TcpQuery
 """A request of the load generator. All requests to one node use the same port and protocol."""
 

@@ -84,7 +84,7 @@ class CasMismatch:
     """A compare-and-swap or lock operation had no effect because its precondition was false."""
 
 
-type WriteOutcome = Ack | Refused | Unknown
+WriteOutcome = Ack | Refused | Unknown  # public, and `isinstance` rejects a `type` alias
 """The outcome of a write from the client's point of view."""
 
 
