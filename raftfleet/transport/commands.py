@@ -6,7 +6,7 @@ import abc
 import re
 import threading
 import time
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -29,7 +29,7 @@ from raftfleet.transport.sudo import (
 from raftfleet.util.clock import Deadline, SystemClock
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
     from pathlib import Path, PurePosixPath
 
     from raftfleet.transport.capture import Sink
@@ -41,6 +41,7 @@ __all__ = ["CommandTransport"]
 _NO_TERMINAL = re.compile(r"sudo: .*\btty\b", re.IGNORECASE)
 _CLOCK = SystemClock()
 _NO_PASSWORD = Password()
+_START_TIMEOUT = 2.0  # seconds to wait for the process group ID of a command that has to be killed
 _LIST_SUDO_RULES = Command('[ "$(id -u)" = 0 ] || sudo -k -n -l 2>&1', label="list the sudo rules")
 _TRY_SUDO = Command("true", become="root", label="test sudo")
 
@@ -63,6 +64,7 @@ class CommandTransport(abc.ABC):
         self._sudo_needs_terminal = False
         self._sudo_permits_all: bool | None = None
         self._active: set[Running | CommandStream] = set()
+        self._starts: set[threading.Event] = set()
         self._active_lock = threading.Lock()
 
     @property
@@ -185,28 +187,31 @@ class CommandTransport(abc.ABC):
     ) -> Outcome:
         began = time.monotonic()
         deadline = Deadline.after(timeout, _CLOCK)
-        try:
-            running = self._start(command, _with_environment(command, feed), out, deadline)
-        except TimeoutError:
-            return TimedOut(after=timeout, began=began, ended=time.monotonic())
-        except ConnectionLostError as error:
-            return Lost(reason=str(error), began=began, ended=time.monotonic())
-        self._register(running)
-        try:
-            ended = running.drive(deadline)
-            gone = ended or running.end()
-            stdout = capture.value() if capture else b""
-            truncated = capture.truncated if capture else False
-            if not ended:
-                fields = running.fields(stdout, truncated=truncated)
-                return TimedOut(after=timeout, ended_remote=gone, **fields)
-            return self._checked(command, running, running.outcome(stdout, truncated=truncated))
-        except BaseException:
-            running.end()
-            raise
-        finally:
-            self._unregister(running)
-            running.close()
+        with self._starting() as killable:
+            try:
+                running = self._start(command, _with_environment(command, feed), out, deadline)
+            except TimeoutError:
+                return TimedOut(after=timeout, began=began, ended=time.monotonic())
+            except ConnectionLostError as error:
+                return Lost(reason=str(error), began=began, ended=time.monotonic())
+            self._register(running)
+            try:
+                running.drive(deadline, lambda: running.started)
+                killable.set()
+                ended = running.drive(deadline)
+                gone = ended or running.end()
+                stdout = capture.value() if capture else b""
+                truncated = capture.truncated if capture else False
+                if not ended:
+                    fields = running.fields(stdout, truncated=truncated)
+                    return TimedOut(after=timeout, ended_remote=gone, **fields)
+                return self._checked(command, running, running.outcome(stdout, truncated=truncated))
+            except BaseException:
+                _end_interrupted(running)
+                raise
+            finally:
+                self._unregister(running)
+                running.close()
 
     def _checked(self, command: Command, running: Running, outcome: Outcome) -> Outcome:
         """Return the outcome, or raise if the login shell or sudo exited before the command ran."""
@@ -242,14 +247,15 @@ class CommandTransport(abc.ABC):
         command = self._prepared(command, timeout)
         log = CommandLog(self._host, command)
         lines = Lines()
-        try:
-            running = self._start_stream(command, lines, Deadline.after(timeout, _CLOCK))
-        except Exception as error:
-            log.failed(error)
-            raise
-        log.started()
-        stream = CommandStream(running, lines, self._unregister, log.ended)
-        self._register(stream)
+        with self._starting():
+            try:
+                running = self._start_stream(command, lines, Deadline.after(timeout, _CLOCK))
+            except Exception as error:
+                log.failed(error)
+                raise
+            log.started()
+            stream = CommandStream(running, lines, self._unregister, log.ended)
+            self._register(stream)
         return stream
 
     def _start_stream(self, command: Command, lines: Lines, deadline: Deadline) -> Running:
@@ -265,7 +271,9 @@ class CommandTransport(abc.ABC):
         except OSError as error:
             running.close()
             raise self._no_answer(error) from error
-        except BaseException:
+        except BaseException as error:
+            if isinstance(error, KeyboardInterrupt):
+                _end_interrupted(running)
             running.close()
             raise
         return running
@@ -287,6 +295,23 @@ class CommandTransport(abc.ABC):
     def _no_answer(self, reason: object) -> UnreachableError:
         return UnreachableError(f"{self._host} does not answer: {reason}", hint=CONNECTION_HINT)
 
+    @contextmanager
+    def _starting(self) -> Iterator[threading.Event]:
+        """Make `_end_all` wait until the yielded event is set, or until the block ends.
+
+        A command runs on the host before its thread has read its process group ID. It cannot be
+        killed until then, and a closed connection would leave it running.
+        """
+        killable = threading.Event()
+        with self._active_lock:
+            self._starts.add(killable)
+        try:
+            yield killable
+        finally:
+            killable.set()
+            with self._active_lock:
+                self._starts.discard(killable)
+
     def _register(self, running: Running | CommandStream) -> None:
         with self._active_lock:
             self._active.add(running)
@@ -297,6 +322,11 @@ class CommandTransport(abc.ABC):
 
     def _end_all(self) -> None:
         """Terminate this transport's running commands, whichever thread started them."""
+        with self._active_lock:
+            starts = list(self._starts)
+        deadline = Deadline.after(_START_TIMEOUT, _CLOCK)
+        for killable in starts:
+            killable.wait(deadline.left)
         with self._active_lock:
             active = list(self._active)
         for running in active:
@@ -354,6 +384,14 @@ class CommandTransport(abc.ABC):
                 become=become,
             )
         )
+
+
+def _end_interrupted(running: Running) -> None:
+    """Kill a command of this thread, also if the host has not reported its start yet."""
+    try:
+        running.drive(Deadline.after(_START_TIMEOUT, _CLOCK), lambda: running.started)
+    finally:
+        running.end()
 
 
 def _with_environment(command: Command, feed: Feed) -> Feed:

@@ -8,6 +8,7 @@ import signal
 import socket
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING
@@ -25,6 +26,7 @@ from raftfleet.transport import (
     TimedOut,
     make_transport,
 )
+from raftfleet.transport.ssh_command import SshCommand
 from tests.transport.lab import (
     MEGABYTES_5,
     FakeLab,
@@ -383,8 +385,52 @@ def test_closing_the_transport_ends_what_runs_in_another_thread(lab: Lab) -> Non
     lab.transport.close()
     runner.join(TIMEOUT)
     assert [type(outcome) for outcome in outcomes] in ([Signalled], [Lost])
-    # Where the connection was gone first, the host ends them by itself, and nobody is told when.
-    assert eventually(lambda: lab.survivors() == 0)
+    assert lab.survivors() == 0
+
+
+@pytest.mark.parametrize("call", ["run", "open"])
+@pytest.mark.parametrize("step", ["_begin", "_register"])
+def test_closing_the_transport_ends_a_command_whose_thread_is_still_starting_it(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch, call: str, step: str
+) -> None:
+    if isinstance(lab, FakeLab):
+        pytest.skip("time stands still for the fake")
+    original, closed = getattr(lab.transport, step), threading.Event()
+
+    def stalled(*arguments: object) -> object:
+        result = original(*arguments)
+        assert eventually(lambda: lab.survivors() > 1)
+        closed.wait(SHORT / 2)
+        return result
+
+    monkeypatch.setattr(lab.transport, step, stalled)
+    with ThreadPoolExecutor() as pool:
+        starter = pool.submit(getattr(lab.transport, call), lab.hangs(), timeout=TIMEOUT)
+        assert eventually(lambda: lab.survivors() > 1)
+        lab.transport.close()
+        survivors = lab.survivors()
+        closed.set()
+    assert survivors == 0
+    assert starter.exception() is None
+
+
+@pytest.mark.parametrize("call", ["run", "open"])
+def test_ctrl_c_ends_a_command_before_its_start_is_reported(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch, call: str
+) -> None:
+    if not isinstance(lab, SshLab):
+        pytest.skip("only a remote host has to report a command's process group")
+
+    def interrupted(*_: object) -> bool:
+        monkeypatch.setattr(SshCommand, "drive", drive)
+        assert eventually(lambda: lab.survivors() > 1)
+        raise KeyboardInterrupt
+
+    drive = SshCommand.drive
+    monkeypatch.setattr(SshCommand, "drive", interrupted)
+    with pytest.raises(KeyboardInterrupt):
+        getattr(lab.transport, call)(lab.hangs(), timeout=TIMEOUT)
+    assert lab.survivors() == 0
 
 
 # Files
