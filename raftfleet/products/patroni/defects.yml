@@ -5,7 +5,7 @@ defects:
     symptom: a deposed leader can reacquire the lock, which loses the writes of the new leader
     versions: [{first: 3.0.2, last: 3.0.2}]
     workaround: upgrade Patroni
-    checks: [writes-survive]
+    checks: [one-leader-per-term, writes-survive, converges]
     requires: [leader]
     faults: [raft_pause, raft_partition]
   patroni#2787:

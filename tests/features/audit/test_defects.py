@@ -74,6 +74,12 @@ def test_versions_and_triggers(reference: str, affected: str, fixed: str, trigge
     assert defect.trigger is trigger
 
 
+def test_both_lock_defects_of_patroni_explain_the_same_violations() -> None:
+    """Either one promotes the old leader again, so a verdict cannot tell them apart."""
+    defects = {d.reference: d for d in load_rules(system_named("patroni", ())).defects}
+    assert {*defects["patroni#2689"].checks} == {*defects["patroni#3318"].checks}
+
+
 def test_a_misspelt_trigger_is_refused(tmp_path: Path) -> None:
     path = tmp_path / "db.yml"
     path.write_text("defects: {one: {symptom: data is lost, versions: [{}], trigger: upgade}}")

@@ -1,4 +1,4 @@
-"""Recognises a deposed leader of Patroni 3.0.2 that overwrote its successor's lock (#2689, #3318)."""
+"""Recognises a deposed leader of Patroni 3.0.2 that overwrote its successor's lock (#2689)."""
 
 from __future__ import annotations
 

@@ -35,10 +35,10 @@ def violations(cluster: Cluster, *words: str, codes: tuple[int, ...] = (3,)) -> 
 
 
 def old_leader_overwrote_lock(cluster: Cluster) -> bool:
-    """Return whether the last drill met a defect of Patroni 3.0.2 (#2689, #3318), and named it."""
+    """Return whether the last drill met the defect #2689 of Patroni 3.0.2, and named it."""
     run = cluster.fleet.runs / "latest"
     is_logged = lock_was_overwritten(run / "logs")
-    return is_logged and "patroni#" in cluster.fleet.run("report", run).text
+    return is_logged and "patroni#2689" in cluster.fleet.run("report", run).text
 
 
 @pytest.mark.in_ci
@@ -82,18 +82,10 @@ def test_the_log_files_of_postgresql_itself_are_read(cluster: Cluster) -> None:
     restart_with("off")
 
 
-@pytest.mark.parametrize(
-    "drill", ["crash-restart", "reboot", "silent-host", "rolling-reboot", "cold-start"]
-)
+@pytest.mark.parametrize("drill", ["crash-restart", "reboot", "rolling-reboot", "cold-start"])
 def test_the_nodes_return_without_assistance(cluster: Cluster, drill: str) -> None:
     with cluster.configured(**SURVIVES_DCS_ELECTION):
-        try:
-            passes(cluster.fleet, drill)
-        except AssertionError:
-            if not old_leader_overwrote_lock(cluster):
-                raise
-            cluster.reinitialize_replicas()
-            passes(cluster.fleet, drill)
+        passes(cluster.fleet, drill)
     cluster.check_user_data()
 
 

@@ -28,6 +28,7 @@ from tests.e2e.observe.workstation import FILES as FILES_OF_MANUAL
 from tests.e2e.observe.workstation import Workstation, example
 from tests.e2e.results import plan_notes
 from tests.e2e.test_existing_cluster import on
+from tests.e2e.unassisted.helpers import passes
 from tests.products.audited_hosts import assert_fit_for_production
 from tests.products.etcd.cluster import start_etcd
 from tests.products.patroni.cluster import (
@@ -41,6 +42,7 @@ from tests.products.patroni.cluster import (
     install,
     patch_config,
     patroni_fleet,
+    separate_cluster,
     start_patroni,
     until,
     write_config,
@@ -218,6 +220,16 @@ def test_the_drills_of_the_pair_also_pass_on_three_nodes(tmp_path: Path, dcs_hos
 def test_ten_failover_times_agree_with_an_independent_client(tmp_path: Path) -> None:
     with patroni_fleet(tmp_path, patroni_ttl=5, patroni_retry_timeout=2) as fleet:
         check_many_kills(fleet, PatroniMember, 10)
+
+
+# --- the newest release --------------------------------------------------------------------------
+
+
+def test_a_silent_host_returns_without_assistance(tmp_path: Path) -> None:
+    """On Patroni 3.0.2, the returning leader often overwrites its successor's lock (#2689)."""
+    with separate_cluster(tmp_path, "4.1") as cluster:
+        passes(cluster.fleet, "silent-host")
+        cluster.check_user_data()
 
 
 # --- mutual TLS ----------------------------------------------------------------------------------
