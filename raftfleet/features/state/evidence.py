@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
 
     from raftfleet.journal.deletions import Key, ReplicaEvidence, ReplicatedLog
-    from raftfleet.journal.user_data import DataState
+    from raftfleet.journal.user_data import DataObject, DataState
 
     from .reader import StateReader
 
@@ -114,22 +114,19 @@ class EvidenceCollector:
             return DeletionEvidence(marker=marker, commands=(*self._commands,))
         logs, commands = self._reader.logs(nodes, self._markers, self._ever_restarted)
         losses, replicas = apparent_losses(self._before, state), {}
-        earlier = {entry.key: entry.durable or 0 for entry in self._before.objects}
+        earlier = {entry.key: entry for entry in self._before.objects}
         remaining = {entry.key for entry in state.objects}
         local_data = self._reader.local_data(logs)
         for node, replica in logs.items():
-            counts = {entry.key: entry.count for entry in local_data[node].objects}
-            alike = {key for key in losses if (key in counts) == (key in remaining)}
+            local = {entry.key: entry for entry in local_data[node].objects}
+            alike = {key for key in losses if (key in local) == (key in remaining)}
             lost = alike & apparent_losses(self._before, local_data[node])
-            low = (
-                k
-                for k in alike - lost
-                if (n := counts.get(k)) is not None and 2 * n < earlier.get(k, 0)
-            )
+            unproven = (alike - lost) & earlier.keys() & local.keys()
+            consistent = (key for key in unproven if _agrees_with_loss(earlier[key], local[key]))
             replicas[node] = replace(
                 replica,
                 lost=tuple(sorted(lost)),
-                consistent=tuple(sorted(low)),
+                consistent=tuple(sorted(consistent)),
                 disturbed=node in self._disturbed,
                 restarted=node in self._restarted,
                 lost_earlier=tuple(sorted(self._lost_earlier[node] & losses)),
@@ -145,6 +142,17 @@ class EvidenceCollector:
             if any(entry.kind in replica.log.deletion_lines for entry in lost):
                 requests = logged_deletions(self._reader.server_log(node), replica.log)
                 self._logged.update(r for r in requests if any(map(r.concerns, lost)))
+
+
+def _agrees_with_loss(old: DataObject, new: DataObject) -> bool:
+    """Return whether a replica's count is low, or a restart has replaced it with an older estimate.
+
+    InnoDB saves its estimates only some seconds after a change.
+    """
+    half = (old.durable or 0) / 2
+    if new.is_estimated and new.epoch not in old.by_epoch and (new.stored or 0) >= half > 0:
+        return True
+    return new.count is not None and new.count < half
 
 
 def logged_deletions(text: str, log: ReplicatedLog) -> Iterator[LoggedDeletion]:
