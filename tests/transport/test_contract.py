@@ -414,6 +414,29 @@ def test_closing_the_transport_ends_a_command_whose_thread_is_still_starting_it(
     assert starter.exception() is None
 
 
+def test_closing_the_transport_waits_until_the_process_group_is_read(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if not isinstance(lab, SshLab):
+        pytest.skip("only a remote host has to report a command's process group")
+    drive, stalling, closed = SshCommand.drive, threading.Event(), threading.Event()
+
+    def stalled(*arguments: object) -> bool:
+        monkeypatch.setattr(SshCommand, "drive", drive)
+        assert eventually(lambda: lab.survivors() > 1)
+        stalling.set()
+        closed.wait(SHORT / 2)
+        return drive(*arguments)
+
+    monkeypatch.setattr(SshCommand, "drive", stalled)
+    with ThreadPoolExecutor() as pool:
+        pool.submit(lab.transport.run, lab.hangs(), timeout=TIMEOUT)
+        assert stalling.wait(TIMEOUT)
+        lab.transport.close()
+        closed.set()
+    assert lab.survivors() == 0
+
+
 @pytest.mark.parametrize("call", ["run", "open"])
 def test_ctrl_c_ends_a_command_before_its_start_is_reported(
     lab: Lab, monkeypatch: pytest.MonkeyPatch, call: str

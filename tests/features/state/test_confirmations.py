@@ -41,6 +41,11 @@ def test_an_estimate_that_a_restart_has_loaded_does_not_contradict_a_deletion() 
     assert doubt(replace(EMPTY, epoch="n1"), replace(FULL, epoch="restarted"), "n2") == ""
 
 
+def test_a_low_estimate_that_cannot_prove_the_deletion_agrees_with_it() -> None:
+    n2 = replace(FULL, epoch="restarted", count=10, durable=10, stored=None)
+    assert doubt(replace(EMPTY, epoch="n1"), n2, "n2") == ""
+
+
 @pytest.mark.parametrize(
     "n2",
     [
