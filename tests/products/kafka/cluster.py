@@ -98,7 +98,7 @@ class Cluster(ProductCluster):
         self.hosts.give_certificates("/etc/kafka/tls", "root", days=365)
         self.on_each(self._set_up)
         self.on_each(self.start_node)
-        await_in_sync(self.config)
+        _await_new_brokers(self.config, [*self.hosts.addresses.values()])
         self.hosts.credentials(raft_messaging={"kafka": TIMEOUTS})
 
     def _set_up(self, host: str) -> None:
@@ -353,12 +353,8 @@ def kafka_fleet(
         fleet.inventory.write_text(yaml.safe_dump(inventory))
         install_jars(fleet, hosts, version)
         fleet.up()
-        # A new broker's first response can take longer than the clients' short timeout, and its
-        # metadata can still lack the other brokers.
         brokers = [host for host in hosts.values() if "broker" in host["kafka_roles"]]
-        for broker in brokers:
-            server = {"bootstrap.servers": f"{broker['ansible_host']}:9092"}
-            await_in_sync(client_config(fleet) | server, len(brokers))
+        _await_new_brokers(client_config(fleet), [host["ansible_host"] for host in brokers])
         yield fleet
 
 
@@ -394,6 +390,16 @@ def await_in_sync(config: dict[str, Any], brokers: int = 3) -> None:
         return complete and len(metadata.brokers) == brokers
 
     eventually(is_in_sync)
+
+
+def _await_new_brokers(config: dict[str, Any], addresses: Sequence[str]) -> None:
+    """Wait until each broker responds, and lists all the others.
+
+    A new broker's first response can take longer than the clients' short timeout. Its metadata can
+    still lack another broker, and librdkafka then fails the pending requests to that one.
+    """
+    for address in addresses:
+        await_in_sync(config | {"bootstrap.servers": f"{address}:9092"}, len(addresses))
 
 
 def create_topics(
