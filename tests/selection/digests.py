@@ -44,7 +44,8 @@ class Digests:
 
     def _used_by(self, test_id: str) -> Iterator[bytes]:
         """Yield a test's code, and the definitions and files of the suite that it refers to."""
-        file, *names = test_id.partition("[")[0].split("::")
+        path, _, parameters = test_id.removesuffix("]").partition("[")
+        file, *names = path.split("::")
         directory = Path(file).parent
         yield from self._data.get(f"{directory}/files", ())
         pending = [(file, names[0]), (f"{directory}/cluster.py", "Cluster")]
@@ -68,6 +69,10 @@ class Digests:
                 code, words = _code_and_words(statement)
                 yield code
                 pending += [(file, word) for word in words & definitions.keys()]
+                if "import_module" in words:
+                    for module, attribute in _imported_by_name(statement, parameters.split("-")):
+                        pending.append((f"{module}.py", attribute))
+                        yield from self._data.get(f"{module.parent}/files", ())
                 for word in words:
                     beside = normpath(f"{file}/../{word}")
                     pending.append((f"{beside}.py", "main"))  # a module that runs as a program
@@ -96,6 +101,16 @@ def _imported(statement: ast.ImportFrom, name: str, file: str) -> list[tuple[str
     module = package / (statement.module or "").replace(".", "/")
     name = next(alias.name for alias in statement.names if (alias.asname or alias.name) == name)
     return [(f"{module}.py", name), (f"{module}/__init__.py", name), (f"{module}/{name}.py", "*")]
+
+
+def _imported_by_name(statement: ast.stmt, parameters: list[str]) -> Iterator[tuple[Path, str]]:
+    """Yield the module and name of each `import_module(f"...").NAME`, once per test parameter."""
+    for node in ast.walk(statement):
+        match node:
+            case ast.Attribute(ast.Call(ast.Name("import_module"), [ast.JoinedStr(parts)]), name):
+                for parameter in filter(None, parameters):
+                    texts = (p.value if isinstance(p, ast.Constant) else parameter for p in parts)
+                    yield Path("".join(texts).replace(".", "/")), name
 
 
 @lru_cache(maxsize=16384)

@@ -12,11 +12,17 @@ CHECKOUT = {
     "docs/index.md": "MANUAL",
     "docs/privileges.md": "SUDOERS",
     "tests/conftest.py": "def fleet(): CONFTEST",
+    "tests/e2e/test_it.py": """
+from tests.helpers import cluster_class
+def test_e(size, product): cluster_class(product)
+""",
+    "tests/files/engine.sh": "UNUSED",
     "tests/helpers.py": """
 PAGE = "docs/privileges.md"
 def unused(): UNUSED
+def cluster_class(product): return import_module(f"tests.{product}.cluster").Cluster
 class Contract:
-    def test_c(self): INHERITED
+    def test_c(self): cluster_class(INHERITED)
     def test_d(self): SIBLING
 """,
     "tests/nats/cluster.py": "class Cluster: SETUP",
@@ -29,15 +35,16 @@ def test_a(hosts):
     BODY  # COMMENT
 def test_b(): page
 """,
+    "tests/redis/cluster.py": "class Cluster: OTHER_PRODUCT",
     "tests/patroni/test_it.py": "from tests.helpers import Contract\nclass TestIt(Contract): pass",
 }
 AFFECTED = {
-    "abc": "CONFTEST",
-    "ab": "SETUP SETTING",
+    "abce": "CONFTEST",
+    "abe": "SETUP SETTING",
     "a": "BODY FIXTURE",
     "b": "SUDOERS",
     "c": "INHERITED",
-    "": "MANUAL UNUSED SIBLING DOCSTRING COMMENT",
+    "": "MANUAL UNUSED SIBLING DOCSTRING COMMENT OTHER_PRODUCT",
 }
 
 
@@ -52,6 +59,7 @@ def test_a_change_outdates_only_the_tests_that_depend_on_it(tmp_path, affected, 
             "a": digests.of("tests/nats/test_it.py::test_a[::1]"),
             "b": digests.of("tests/nats/test_it.py::test_b"),
             "c": digests.of("tests/patroni/test_it.py::TestIt::test_c"),
+            "e": digests.of("tests/e2e/test_it.py::test_e[large-nats]"),
         }
 
     subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
