@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from raftfleet.api.one_drill import drill
 
 __all__ = ["__version__", "drill", "fabric_connection", "observe"]
-__version__ = "1.5.0"
+__version__ = "1.6.0"
 _API_MODULES = {
     "drill": "one_drill",
     "observe": "observation",
