@@ -19,7 +19,7 @@ from tests.products.cluster import cluster_class
 from tests.products.one_off_jobs import waiter_for
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from tests.e2e.conftest import Output
@@ -93,12 +93,15 @@ def crash_with_slow_recovery(data: BulkData) -> Output:
     cluster, hosts = data.cluster, data.cluster.hosts
     victim = cluster.leader() or "n3"
     peers, written = [host for host in hosts if host != victim], cluster.fleet.folder / "written"
-    has_exited, has_started = (waiter_for(hosts, f"node.{e}") for e in ("exited", "start_intent"))
     ended = Event()
 
-    def fall_behind() -> None:
+    def waiters_for_next_run() -> list[Callable[[Event], bool]]:
+        return [waiter_for(hosts, f"node.{event}") for event in ("exited", "start_intent")]
+
+    def fall_behind(has_exited, has_started) -> None:
         if not has_exited(ended):
             return
+        repetition = waiters_for_next_run()  # `Fleet.run` repeats a drill after an overload
         try:
             data.add(BACKLOG, peers[0])
             megabytes = data.stored if data.COPIES_ALL else BACKLOG
@@ -107,14 +110,16 @@ def crash_with_slow_recovery(data: BulkData) -> Output:
         finally:
             written.touch()
         has_started(ended)
+        written.unlink()
         # A product can copy much more than it has missed, as pg_rewind does with the retained WAL.
         ended.wait(_THROTTLED_SECONDS)
         device = _DEVICE.format(address=hosts.addresses[victim])
         for peer in peers:
             hosts.on(peer, f"tc qdisc del dev {device} root")
+        fall_behind(*repetition)
 
     with ThreadPoolExecutor(1) as pool:
-        backlog = pool.submit(fall_behind)
+        backlog = pool.submit(fall_behind, *waiters_for_next_run())
         try:
             playbook = cluster.fleet.write("crash.yml", _crash_that_awaits(written))
             output = data.drill(playbook, "-e", f"victim={hosts.ssh_address(victim)}")
