@@ -56,6 +56,8 @@ class Stage(enum.IntEnum):
     ELECTION = enum.auto()
     RECOVERY = enum.auto()
     WRITES = enum.auto()
+    PATH = enum.auto()
+    """A hop between the clients and the nodes, such as a virtual address or a proxy."""
     CLIENTS = enum.auto()
 
 

@@ -30,9 +30,10 @@ _EFFECTS: Final = {
     Stage.CONSENSUS: {Stage.RECOVERY, *_DAMAGE},
     Stage.DATA: {Stage.CONSISTENCY},
     Stage.EXIT: _OUTAGE,
-    Stage.ELECTION: {Stage.RECOVERY, *_OUTAGE},
+    Stage.ELECTION: {Stage.RECOVERY, Stage.PATH, *_OUTAGE},
     Stage.RECOVERY: _OUTAGE,
     Stage.WRITES: {Stage.CLIENTS},
+    Stage.PATH: {Stage.CLIENTS},
 }
 _SLACK: Final = 5.0
 """An effect can be dated this many seconds before its cause, such as at the start of a process."""
