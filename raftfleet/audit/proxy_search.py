@@ -1,6 +1,6 @@
 """Reads the proxies on the hosts of a cluster's nodes, and on the further hosts that the user names."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import msgspec
@@ -12,17 +12,17 @@ from raftfleet.products import product_sections
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from raftfleet.util.record import Record
 from raftfleet.util.threads import parallel_map
-lazy from raftfleet.systems import System
+lazy from raftfleet.systems import Node, System
 lazy from raftfleet.transport import Transport
 
 from .expressions import internal_error
 from .keys import PROXY_FACTS
-from .proxies.hosts import ProxyHost, read_proxies
+from .proxies.hosts import ProxyHost, read_proxies, with_units
 from .proxies.routes import Network, client_port
 from .proxy_facts import LeaderCheck, ProxiedNode, ProxyFacts
 lazy from .node_facts import NodeFacts
 
-__all__ = ["SearchedHost", "read_proxy_facts"]
+__all__ = ["SearchedHost", "read_network", "read_proxy_facts"]
 
 
 class SearchedHost(Record, frozen=True):
@@ -36,6 +36,46 @@ class SearchedHost(Record, frozen=True):
     transport: Transport
     nodes: tuple[str, ...] = ()
     is_listed: bool = False
+
+
+def read_network(
+    system: System, nodes: Sequence[Node], hosts: Sequence[SearchedHost]
+) -> tuple[Network, list[UnknownFactError]]:
+    """Return the running and the stopped proxies on ``hosts``, and the reasons why there can be others."""
+    searched, gaps = {host.name: host for host in hosts}, []
+
+    def on_each(
+        names: Sequence[str], read: Callable[[SearchedHost], ProxyHost]
+    ) -> dict[str, ProxyHost]:
+        def attempt(name: str) -> ProxyHost | RaftfleetError:
+            try:
+                return read(searched[name])
+            except RaftfleetError as error:
+                return error
+
+        results = dict(zip(names, parallel_map(attempt, names), strict=True))
+        gaps.extend(
+            UnknownFactError(f"the proxies on {name} are unknown: {error.message}")
+            for name, error in results.items()
+            if isinstance(error, RaftfleetError)
+        )
+        return {name: host for name, host in results.items() if isinstance(host, ProxyHost)}
+
+    proxies = on_each([*searched], lambda h: read_proxies(h.name, h.address, h.transport))
+    # A cluster without any sign of a proxy costs only one command on each host.
+    if not any(
+        any(host.listeners.values()) or host.has_enabled_unit or searched[name].is_listed
+        for name, host in proxies.items()
+    ):
+        nodes = ()
+    else:
+        proxies |= on_each([*proxies], lambda h: with_units(proxies[h.name], h.transport))
+    gaps += (UnknownFactError(text, ROOT) for host in proxies.values() for text in host.problems)
+    host_of = {node: host.name for host in hosts for node in host.nodes}
+    ports = [
+        client_port(system, n, n.name, host_of.get(n.name, "")) for n in nodes if system.ports(n)
+    ]
+    return Network([*proxies.values()], ports), gaps
 
 
 def read_proxy_facts(

@@ -12,7 +12,7 @@ import pytest
 
 from raftfleet.audit.proxies import haproxy, keepalived, pgbouncer
 from raftfleet.audit.proxies.hosts import ProxyHost, read_proxies
-from raftfleet.audit.proxies.listeners import Backend, ConfigError, Files, Listener
+from raftfleet.audit.proxies.listeners import Backend, ConfigError, Files, Listener, Service
 from raftfleet.audit.proxies.routes import ClientPort
 from raftfleet.discovery.proxies.endpoints import Proposal, propose
 from raftfleet.errors import TaskError
@@ -52,7 +52,10 @@ def proposal(ports: list[ClientPort] = PORTS, **configs: dict[str, str]) -> Prop
 
 
 def without_backends(listeners) -> list[Listener]:
-    return [msgspec.structs.replace(listener, backend=Backend()) for listener in listeners]
+    return [
+        msgspec.structs.replace(listener, backend=Backend(), service=Service())
+        for listener in listeners
+    ]
 
 
 def addresses(found: Proposal) -> dict[str, str]:

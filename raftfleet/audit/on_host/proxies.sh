@@ -2,9 +2,10 @@
 # list: `process PID NAME COMMAND_LINE` for each process whose name is in "$@" (the command line is in base64),
 #   `address IP` for each address of the host, and `reached IP` for the address of this SSH connection.
 #   `own PID IP` for the IPv4 addresses of a process that has a network of its own, as in a container.
-#   `hidden` if this user cannot see the processes of other users.
+#   `hidden` if this user cannot see the processes of other users, and `enabled` if a unit with one of the names is enabled.
 # read: `file PATH CONTENT` (both in base64) for each file that the pattern "$2" matches, as the process "$1" sees it.
 #   A directory stands for its *.cfg files. `denied` reports a file or directory that this user cannot read.
+# ask: `response TEXT` (in base64) for the request "$3" on the Unix socket "$2" of the process "$1", or `denied`.
 # resolve: `name NAME IP` for each address of the host names "$@".
 PATH=$PATH:/usr/sbin:/sbin
 encoded() { base64 | tr -d '\n'; }
@@ -13,6 +14,7 @@ case $act in
   list)
     [ -r /proc/1/stat ] || echo "hidden yes"
     for name; do
+      for link in /etc/systemd/system/*.wants/"$name"*.service; do [ ! -L "$link" ] || echo "enabled yes"; done
       grep -lxF "$name" /proc/[0-9]*/comm 2>/dev/null | while read -r file; do
         folder=${file%/comm}
         echo "process ${folder#/proc/} $name $(encoded <"$folder/cmdline")"
@@ -26,7 +28,7 @@ case $act in
     done
     echo "reached $(echo "${SSH_CONNECTION-}" | cut -d ' ' -f 3)"
     ;;
-  read)
+  read | ask)
     IFS=
     case $2 in
       # The root is not usable without privileges, or after a chroot. The host's files replace it, except for a container.
@@ -41,6 +43,14 @@ case $act in
       *) root=/proc/$1/cwd/; [ -d "$root" ] || echo denied ;;
     esac
     pattern=$root$2
+    if [ "$act" = ask ]; then
+      [ -w "$pattern" ] || { echo denied; exit 0; }
+      echo "response $("${RAFTFLEET_PYTHON:-python3}" -I -S -c 'import socket, sys
+with socket.socket(socket.AF_UNIX) as s:
+    s.settimeout(2); s.connect(sys.argv[1]); s.sendall(sys.argv[2].encode() + b"\n"); s.shutdown(socket.SHUT_WR)
+    sys.stdout.buffer.write(s.makefile("rb").read())' "$pattern" "$3" 2>/dev/null | encoded)"
+      exit 0
+    fi
     [ ! -d "$pattern" ] || pattern="$pattern/*.cfg"
     folder=${pattern%/*}
     while [ -n "$folder" ] && [ ! -d "$folder" ]; do folder=${folder%/*}; done
@@ -48,7 +58,7 @@ case $act in
     for file in $pattern; do
       [ -f "$file" ] || continue
       if [ -r "$file" ]; then
-        echo "file $(printf %s "${file#"$root"}" | encoded) $(head -c 1000000 "$file" | encoded)"
+        echo "file $(printf %s "${file#"$root"}" | encoded) $(encoded <"$file")"
       else
         echo denied
       fi

@@ -1,38 +1,32 @@
 """Finds the running proxies on a host and reads their configuration, without changing anything."""
 
-from base64 import b64decode
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cache, partial
 from itertools import chain, pairwise
-from shlex import join
+from posixpath import basename
 from typing import Final
 
 from msgspec.structs import replace
 
-from raftfleet.cluster.hosts.host_shell import Reply, host_script, plain
+from raftfleet.cluster.hosts.host_shell import Reply, plain
 from raftfleet.cluster.inspection.hidden_processes import HIDEPID
 from raftfleet.cluster.inspection.running import listening_services
-from raftfleet.errors import RaftfleetError, UnreachableError
-from raftfleet.transport import Command, Exited, Transport
 from raftfleet.transport.sudo import ROOT_IF_PERMITTED
 from raftfleet.util.addresses import is_ip_address, is_loopback
 from raftfleet.util.record import Record
+lazy from raftfleet.transport import Transport
 
 from . import haproxy, keepalived, pgbouncer
-from .listeners import ConfigError, Listener, normalized
+from .host_commands import decoded, read_files, run
+from .listeners import ConfigError, Listener, Service, normalized
+from .units import read_units
 
-__all__ = ["ProxyHost", "read_proxies"]
+__all__ = ["ProxyHost", "read_proxies", "with_units"]
 
-_PARSERS: Final = {
-    "HAProxy": haproxy.listeners,
-    "PgBouncer": pgbouncer.listeners,
-    "keepalived": keepalived.listeners,
-}
+_PRODUCTS: Final = {"haproxy": "HAProxy", "pgbouncer": "PgBouncer", "keepalived": "keepalived"}
 _FORWARDER: Final = "docker-proxy"
 """Docker runs this process for each published port. Its command line is readable without privileges."""
-_PROGRAMS: Final = (*map(str.lower, _PARSERS), _FORWARDER)
-_TIMEOUT: Final = 20.0
+_PROGRAMS: Final = (*_PRODUCTS, _FORWARDER)
 
 
 class ProxyHost(Record, frozen=True):
@@ -44,6 +38,7 @@ class ProxyHost(Record, frozen=True):
         listeners: The listeners of each proxy, by the proxy's product name.
         resolved: The IP addresses of each host name in the proxies' configuration.
         problems: A message for each proxy whose configuration could not be read.
+        has_enabled_unit: Whether a unit that is named after a proxy is enabled.
     """
 
     name: str
@@ -52,52 +47,100 @@ class ProxyHost(Record, frozen=True):
     listeners: Mapping[str, tuple[Listener, ...]] = {}
     resolved: Mapping[str, frozenset[str]] = {}
     problems: tuple[str, ...] = ()
+    has_enabled_unit: bool = False
+
+    @property
+    def virtual(self) -> list[Listener]:
+        """The virtual IP addresses that keepalived on this host can hold."""
+        return [listener for listener in self.listeners.get("keepalived", ()) if not listener.port]
 
 
 def read_proxies(name: str, ssh_address: str, transport: Transport) -> ProxyHost:
-    """Return the proxies on the inventory host ``name``. Raises `UnreachableError`."""
-    reply = _run(transport, "list", *_PROGRAMS)
+    """Return the running proxies on the inventory host ``name``. Raises `UnreachableError`."""
+    listing = reply = run(transport, "list", *_PROGRAMS)
     listeners: dict[str, tuple[Listener, ...]] = {}
     problems = []
-    listing = reply
     if "hidden" in listing:
-        listing = _run(transport, "list", *_PROGRAMS, become=ROOT_IF_PERMITTED)
+        listing = run(transport, "list", *_PROGRAMS, become=ROOT_IF_PERMITTED)
     if "hidden" in listing:
         problems.append(f"the proxies on {name} are unknown, because {HIDEPID}")
-    for product, parse in _PARSERS.items():
-        for (words, own), pid in _processes(listing, product.lower()).items():
+    for program, product in _PRODUCTS.items():
+        for (words, own), pids in _processes(listing, program).items():
             try:
-                found = list(parse(words, cache(partial(_read, transport, pid))))
-                found = [_on_host(listener, own, listing) for listener in found] if own else found
-                listeners[product] = tuple(dict.fromkeys([*listeners.get(product, ()), *found]))
+                parsed = _listeners(transport, product, Service(words, (*pids,)))
+                parsed = [_on_host(each, own, listing) for each in parsed] if own else parsed
+                listeners[product] = (*listeners.get(product, ()), *parsed)
             except ConfigError as error:
                 problems.append(
                     f"{product} runs on {name}, but {error}, so its client addresses are unknown{_ports(transport, product)}"
                 )
-    servers = {host for listener in chain(*listeners.values()) for host, _ in listener.servers}
-    names = sorted(host for host in servers if not (is_ip_address(host) or is_loopback(host)))
-    answers = (
-        [line.split() for line in _run(transport, "resolve", *names).all("name")] if names else []
-    )
     address = ssh_address if is_ip_address(ssh_address) else reply.last("reached") or ssh_address
     return ProxyHost(
         name,
         address,
         frozenset(map(normalized, (name, ssh_address, address, *reply.all("address")))),
         listeners,
-        {host: frozenset(normalized(a[-1]) for a in answers if a[0] == host) for host in names},
+        _resolved(transport, chain(*listeners.values())),
         tuple(dict.fromkeys(map(plain, problems))),
+        "enabled" in reply,
     )
 
 
-def _processes(listing: Reply, name: str) -> dict[tuple[tuple[str, ...], tuple[str, ...]], str]:
-    """Return a pid for each command line and container network, which a master shares with its workers."""
+def with_units(host: ProxyHost, transport: Transport) -> ProxyHost:
+    """Add the units of a host's running proxies, and the listeners of its stopped proxies."""
+    running = {listener.service for listener in chain(*host.listeners.values())}
+    units = [*read_units(transport, _PRODUCTS, running)]
+    by_pids = {service.pids: service for service in units if service.is_running}
+    listeners = {
+        product: tuple(replace(e, service=by_pids.get(e.service.pids, e.service)) for e in parsed)
+        for product, parsed in host.listeners.items()
+    }
+    added: list[Listener] = []
+    problems = [*host.problems]
+    for service in (service for service in units if not service.is_running):
+        product = _PRODUCTS[basename(service.arguments[0])]
+        try:
+            parsed = _listeners(transport, product, service)
+        except ConfigError as error:  # the proxy is installed, but probably not configured
+            problem = plain(f"{service.unit} has failed on {host.name}, and {error}")
+            problems += [problem] * (service.state == "failed")
+            continue
+        # A container or a process without a unit can use the same configuration.
+        taken = {each.port or each.address for each in listeners.get(product, ())}
+        if parsed := [each for each in parsed if (each.port or each.address) not in taken]:
+            listeners[product] = (*listeners.get(product, ()), *parsed)
+            added += parsed
+    resolved = {**host.resolved, **_resolved(transport, added)}
+    return replace(host, listeners=listeners, resolved=resolved, problems=(*problems,))
+
+
+def _listeners(transport: Transport, product: str, service: Service) -> list[Listener]:
+    pid = str(service.pids[0]) if service.pids else "self"
+    read = cache(partial(read_files, transport, pid))
+    parse = {"HAProxy": haproxy, "PgBouncer": pgbouncer}.get(product, keepalived).listeners
+    parsed = parse(service.arguments, read)
+    return [replace(listener, service=service) for listener in dict.fromkeys(parsed)]
+
+
+def _resolved(transport: Transport, listeners: Iterable[Listener]) -> dict[str, frozenset[str]]:
+    servers = {host for listener in listeners for host, _ in listener.servers}
+    names = sorted(host for host in servers if not (is_ip_address(host) or is_loopback(host)))
+    lines = run(transport, "resolve", *names).all("name") if names else []
+    answers = [line.split() for line in lines]
+    return {host: frozenset(normalized(a[-1]) for a in answers if a[0] == host) for host in names}
+
+
+def _processes(
+    listing: Reply, name: str
+) -> dict[tuple[tuple[str, ...], tuple[str, ...]], list[int]]:
+    """Return the pids for each command line and container network, which a master shares with its workers."""
     addresses = [line.split(" ") for line in listing.all("own")]
-    processes: dict[tuple[tuple[str, ...], tuple[str, ...]], str] = {}
+    processes: dict[tuple[tuple[str, ...], tuple[str, ...]], list[int]] = {}
     for pid, program, encoded in (line.split(" ") for line in listing.all("process")):
         if program == name and encoded:
             own = sorted({address for holder, address in addresses if holder == pid})
-            processes.setdefault(((*_decoded(encoded).strip("\0").split("\0"),), (*own,)), pid)
+            words = decoded(encoded).strip("\0").split("\0")
+            processes.setdefault(((*words,), (*own,)), []).append(int(pid))
     return processes
 
 
@@ -110,32 +153,6 @@ def _on_host(listener: Listener, own: Sequence[str], listing: Reply) -> Listener
         if is_target and options.get("-container-ip") in own and port.isdecimal():
             return replace(listener, address=normalized(address), port=int(port))
     return replace(listener, address=listener.address or own[0], is_private=True)
-
-
-def _run(transport: Transport, act: str, *words: str, become: str | None = None) -> Reply:
-    script = f"act={act}; set -- {join(words)}\n{host_script('proxies.sh')}"
-    outcome = transport.run(Command(script, become=become, label="proxies.sh"), timeout=_TIMEOUT)
-    if not (isinstance(outcome, Exited) and outcome.ok):
-        raise UnreachableError(
-            f"{transport.host}: the search for proxies did not finish. If applications connect through a proxy on this host, add its address to `raft_endpoints`"
-        )
-    return Reply.of(outcome)
-
-
-def _read(transport: Transport, pid: str, pattern: str) -> list[tuple[str, str]]:
-    """Read the files that match a pattern, with sudo if the login user is not permitted to."""
-    reply = _run(transport, "read", pid, pattern)
-    if "denied" in reply:
-        with suppress(RaftfleetError):
-            reply = _run(transport, "read", pid, pattern, become=ROOT_IF_PERMITTED)
-    if "denied" in reply:
-        raise ConfigError(f"the login user is not permitted to read {pattern}")
-    files = [line.split(" ") for line in reply.all("file")]
-    return [(_decoded(path), _decoded(text).removeprefix("\ufeff")) for path, text in files]
-
-
-def _decoded(text: str) -> str:
-    return b64decode(text).decode(errors="replace")
 
 
 def _ports(transport: Transport, product: str) -> str:

@@ -13,6 +13,7 @@ __all__ = [
     "HealthCheck",
     "Listener",
     "Server",
+    "Service",
     "normalized",
 ]
 
@@ -33,6 +34,31 @@ class Files(Protocol):
         Raises `ConfigError` if a file is not readable.
         """
         ...
+
+
+class Service(Record, frozen=True):
+    """An instance of a proxy on a host.
+
+    Attributes:
+        arguments: Its command line.
+        pids: Its master and its workers. A stopped instance has none.
+        state: `running`, `stopped` or `failed`.
+        unit: The systemd unit whose main process it is, or "" if none is known.
+        boot_obstacle: The state of a unit that does not start at boot, such as `disabled`, or "".
+        starter: What else can start the unit when it is needed, such as Pacemaker, or "".
+    """
+
+    arguments: tuple[str, ...] = ()
+    pids: tuple[int, ...] = ()
+    state: str = "running"
+    unit: str = ""
+    boot_obstacle: str = ""
+    starter: str = ""
+
+    @property
+    def is_running(self) -> bool:
+        """Whether its process exists."""
+        return self.state == "running"
 
 
 class HealthCheck(Record, frozen=True):
@@ -97,6 +123,7 @@ class Listener(Record, frozen=True):
     backend: Backend = Backend()
     is_private: bool = False
     log: str = ""
+    service: Service = Service()
 
 
 def normalized(address: str) -> str:

@@ -1,6 +1,7 @@
 """Follows the listeners of proxies, also through other proxies, to the nodes of a cluster."""
 
 from collections.abc import Iterator, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -96,12 +97,16 @@ class Network:
     """The proxies and nodes on all hosts, for tracing where a connection can be forwarded."""
 
     def __init__(self, hosts: Sequence[ProxyHost], ports: Sequence[ClientPort]) -> None:
-        self._hosts = hosts
+        self.hosts = hosts
         self._ports = ports
+
+    def nodes_on(self, host: str) -> frozenset[str]:
+        """Return the nodes that run on a host."""
+        return frozenset(port.node for port in self._ports if port.host == host)
 
     def routes(self) -> list[Route]:
         """Return the routes of all hosts."""
-        return [route for host in self._hosts for route in self.routes_of(host)]
+        return [route for host in self.hosts for route in self.routes_of(host)]
 
     def routes_of(
         self, host: ProxyHost, port: int = 0, visited: frozenset[tuple[str, int]] = frozenset()
@@ -156,35 +161,32 @@ class Network:
     def _hosts_at(self, origin: ProxyHost, server: Server) -> list[ProxyHost]:
         """Return the hosts that a connection from ``origin`` to a server can reach."""
         addresses = {server[0], *origin.resolved.get(server[0], ())}
-        if holders := [h for h in self._hosts if addresses & {v.address for v in _virtual(h)}]:
+        if holders := [h for h in self.hosts if addresses & {v.address for v in h.virtual}]:
             return holders
         if any(map(is_loopback, addresses)) or server[0] in origin.addresses:
             return [origin]
-        return [host for host in self._hosts if addresses & host.addresses]
+        return [host for host in self.hosts if addresses & host.addresses]
 
     def virtual_addresses(self, route: Route) -> list[str]:
         """Return the virtual IP addresses on which a listener accepts connections."""
-        return [
-            v.address for v in _virtual(route.host) if route.listener.address in {"", v.address}
-        ]
+        holders = self.hosts if route.listener.address else [route.host]
+        addresses = dict.fromkeys(v.address for host in holders for v in host.virtual)
+        return [address for address in addresses if route.listener.address in {"", address}]
 
     def direct_addresses(self) -> Iterator[tuple[str, str, ClientPort]]:
         """Yield the keepalived virtual IPs at which clients reach a node directly, without a proxy.
 
         Each item is (name, IP address, client port of a node whose host can hold that address).
         """
-        for host in self._hosts:
-            bound = {
-                listener.address
-                for listeners in host.listeners.values()
-                for listener in listeners
-                if listener.servers
-            }
-            for virtual in () if host.problems else _virtual(host):
-                if not bound & {"", virtual.address}:
-                    on_host = [port for port in self._ports if port.host == host.name]
-                    yield from ((virtual.name, virtual.address, port) for port in on_host[:1])
-
-
-def _virtual(host: ProxyHost) -> list[Listener]:
-    return [listener for listener in host.listeners.get("keepalived", ()) if not listener.port]
+        proxied = {
+            virtual.address
+            for host in self.hosts
+            for listener in chain(*host.listeners.values())
+            for virtual in host.virtual
+            if listener.servers and listener.address in {"", virtual.address}
+        }
+        for host in self.hosts:
+            on_host = [port for port in self._ports if port.host == host.name][:1]
+            for virtual in () if host.problems else host.virtual:
+                if virtual.address not in proxied:
+                    yield from ((virtual.name, virtual.address, port) for port in on_host)
