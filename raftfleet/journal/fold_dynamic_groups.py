@@ -71,7 +71,8 @@ def _without(cluster_state: ClusterState, before: NodeState, dropped: list[str])
     ``before`` is that node's previous state. A Raft group counts as deleted once no node reports
     it. A node that is starting or stopping can omit Raft groups that still exist. During a drill,
     that is not a deletion, so that a Raft group that does not return after a restart is noticed.
-    A missed poll can hide a restart, so another replica then has to confirm the deletion.
+    A missed poll can hide a restart, so another replica then has to confirm the deletion, unless
+    a running replica is missing polls at the same time and therefore cannot do so.
     """
     node, dynamic = cluster_state.nodes[before.name], dict(cluster_state.dynamic)
     kept = {group: seen for group, seen in node.groups.items() if group not in dropped}
@@ -80,10 +81,14 @@ def _without(cluster_state: ClusterState, before: NodeState, dropped: list[str])
     )
     if node.process is ProcessState.STOPPING or node.not_ready:
         return cluster_state
+    others = [other for other in cluster_state.nodes.values() if other.name != node.name]
+    silent = {
+        n.name for n in others if n.silent_since is not None and n.process is not ProcessState.DOWN
+    }
     candidates = []
     for group in dynamic.keys() & dropped:
         known = dynamic[group]
-        is_confirmed = not known.dropped_by.isdisjoint(known.replicas)
+        is_confirmed = not (known.dropped_by | silent).isdisjoint(known.replicas)
         is_in_doubt = before.silent_since is not None and not is_confirmed
         if cluster_state.drill and (group not in before.groups or is_in_doubt):
             continue

@@ -10,7 +10,7 @@ from raftfleet.domain.cluster.agreement import disagreement
 from raftfleet.journal import read_journal
 from raftfleet.journal.events import NodeSignalled, StatusSeen
 from raftfleet.judge.verdict import Outcome, Severity, Verdict, judge
-from tests.judge.checks.broker_story import CHECKS, BrokerStory, crash
+from tests.judge.checks.broker_story import CHECKS, NODES, BrokerStory, crash
 lazy from raftfleet.judge.verdict.result import DrillJudgement
 
 both = pytest.mark.parametrize("assigned", [False, True], ids=["majority", "in-sync"])
@@ -89,6 +89,23 @@ def test_a_queue_can_be_deleted_while_a_replica_is_down_and_another_misses_a_pol
         story.poll([node])
     assert "queue-6" not in story.state.groups
     assert problems(story.restart("n2").judged()) == []
+
+
+@both
+def test_a_queue_can_be_deleted_while_every_node_misses_a_poll(assigned: bool) -> None:
+    story = crash(started(assigned=assigned))
+    for node in NODES:
+        story.miss(node)
+    del story.queues["queue-6"]
+    assert problems(story.poll().judged()) == []
+
+
+def test_a_queue_that_each_replica_loses_in_an_unseen_restart_was_not_deleted() -> None:
+    story = started()
+    del story.queues["queue-6"]
+    for node in NODES:
+        story.miss(node).poll([node])
+    assert "queue-6 has no leader" in str(problems(story.judged()))
 
 
 def test_a_queue_that_is_lost_after_it_moved_to_another_node_was_not_deleted() -> None:
