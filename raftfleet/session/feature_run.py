@@ -28,7 +28,7 @@ lazy from raftfleet.util.clock import Clock
 lazy from .connections import Connections
 lazy from .ctrl_c import SignalHandler
 lazy from .related import RelatedClusters
-lazy from .violations import FindViolations
+lazy from .violations import FindViolations, IsUnproven
 
 __all__ = ["FeatureRun", "FeatureRuns", "RunContext"]
 
@@ -44,6 +44,7 @@ class RunContext(Record, frozen=True):
     recorder: Recorder
     clock: Clock
     find_violations: FindViolations
+    is_unproven: IsUnproven
     limits: tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]] = ({}, {})
     _rules: dict[str, RuleSet] = field(default_factory=dict)
 

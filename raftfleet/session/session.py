@@ -66,7 +66,7 @@ lazy from raftfleet.drills.misspelt_variables import MisnamedLimits
 lazy from raftfleet.drills.preflight.build import steps_for_build
 lazy from raftfleet.inventory import Host
 lazy from raftfleet.judge.verdict import Judgement, judge
-lazy from raftfleet.judge.verdict.certain import certain_violations
+lazy from raftfleet.judge.verdict.certain import certain_violations, is_unproven
 lazy from raftfleet.playbook.module import Module
 lazy from raftfleet.project.accepted_failures import record_accepted_failures
 lazy from raftfleet.systems import Node
@@ -420,6 +420,7 @@ class Session:
             self.recorder,
             self.clock,
             certain_violations,
+            is_unproven,
             self.limits,
         )
         features = FeatureRuns(context)

@@ -6,7 +6,7 @@ from typing import Protocol
 lazy from raftfleet.journal import Journal
 lazy from raftfleet.journal.events import LogTally
 
-__all__ = ["FindViolations", "Violation"]
+__all__ = ["FindViolations", "IsUnproven", "Violation"]
 
 
 class Violation(Protocol):
@@ -39,3 +39,5 @@ class Violation(Protocol):
 
 type FindViolations = Callable[[Journal, Sequence[LogTally]], Sequence[Violation]]
 """Returns the latest drill's violations, given its journal and the log lines that are not in it yet."""
+type IsUnproven = Callable[[Journal, str], bool]
+"""Returns whether the named check has failed the latest drill, or has made it inconclusive."""

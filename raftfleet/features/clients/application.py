@@ -22,25 +22,14 @@ _FIRST_READING: Final = 5.0
 
 
 class Application:
-    """The application's writes during one drill. ``counter`` is None if the product has none.
+    """The application's writes during one drill. ``counter`` is None if the product has none."""
 
-    Attributes:
-        is_missing: Whether it stopped writing in this or an earlier drill of the run.
-    """
-
-    def __init__(
-        self,
-        counter: WriteCounter | None,
-        control: Control,
-        stop: Stop,
-        *,
-        is_missing: bool = False,
-    ) -> None:
+    def __init__(self, counter: WriteCounter | None, control: Control, stop: Stop) -> None:
         self._counter, self._control, self._stop = counter, control, stop
         self._recorder, self._clock = control.recorder, control.cluster.clock
+        self._timeout = control.cluster.settings.wait_timeout
         self._missed: dict[str, tuple[str, ...]] = {}
         self.paces: list[Pace] = []
-        self.is_missing = is_missing
 
     def _wait(self, condition: Callable[[], bool], timeout: float) -> None:
         wait_until(condition, timeout, PERIOD / 2, self._clock, self._stop)
@@ -65,7 +54,6 @@ class Application:
         counter.record()
         now, counts = self._clock.monotonic(), counter.counts()
         self.paces = counts.paces(now)
-        self.is_missing &= not self.paces
         unread = {node: "it did not respond" for node in live if node not in counter.first}
         unread |= self._unread(counter)
         unknown = next((f"{node}: {reason}" for node, reason in unread.items()), "")
@@ -78,28 +66,34 @@ class Application:
         return {node: reason for node, reason in counter.unread.copy().items() if node in live}
 
     def await_writes_without(self, node: str, is_unavailable: Callable[[], bool]) -> None:
-        """Keep a failed node away until the application writes, because its return would hide a defect."""
+        """Keep a failed node away until the application writes, because its return would hide a defect.
+
+        An application that writes nothing can be in a backoff, so it gets the recovery timeout once.
+        """
         if not ((counter := self._counter) and self.paces):
             return
         began = self._clock.monotonic()
 
-        def silent() -> tuple[str, ...]:
-            counts = counter.counts(began)
-            return tuple(pace.name for pace in self.paces if not counts.written(pace.name)[1:])
+        def silent() -> list[str]:
+            counts, paces = counter.counts(began), self.paces if is_unavailable() else ()
+            return [pace.name for pace in paces if not counts.written(pace.name)[1:]]
 
-        with self._recorder.waiting(f"the application to write without {node}", _PATIENCE):
-            self._wait(lambda: not (is_unavailable() and silent()), _PATIENCE)
-        if is_unavailable() and (names := silent()):
-            self._missed[node] = names
+        timeout = _PATIENCE if self._missed else self._timeout
+        with self._recorder.waiting(
+            f"the application to write without {node}", timeout + _PATIENCE
+        ):
+            self._wait(lambda: len(silent()) < len(self.paces), timeout)
+            self._wait(lambda: not silent(), _PATIENCE * (len(silent()) < len(self.paces)))
+        if names := silent():
+            self._missed[node] = tuple(names)
 
-    def is_settled(self, since: float, timeout: float) -> bool:
+    def is_settled(self, since: float) -> bool:
         """Return whether further waiting would not change the result for the time after ``since``."""
         if not (self._counter and self.paces):
             return True
         now, counts = self._clock.monotonic(), self._counter.counts(since)
         states = {state_of(pace, counts.written(pace.name), now)[0] for pace in self.paces}
-        self.is_missing = states == {State.SILENT}
-        limit = timeout if self.is_missing else _PATIENCE
+        limit = self._timeout if states == {State.SILENT} else _PATIENCE
         return states == {State.WRITING} or now >= since + limit
 
     def finish(self, since: float | None) -> None:

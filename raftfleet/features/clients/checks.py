@@ -68,8 +68,8 @@ def _changed_writes(writes: ApplicationWrites, *, has_pinned: bool) -> Iterator[
     # The warning about a pinned client says the same, and names that client.
     for node in dict.fromkeys(o.needed for o in writes.objects if o.needed and not has_pinned):
         subject = _subject([each for each in writes.objects if each.needed == node])
-        text = f"{subject} came back only after {node} did, so they can depend on that host"
-        yield text, _ALL_ADDRESSES
+        causes = "they depend on that host, or the application waits very long after an error"
+        yield f"{subject} came back only after {node} did, so {causes}", _ALL_ADDRESSES
     if silent := writes.having(State.SILENT):
         yield f"{_subject(silent)} have not resumed, although others have", _LOOK
     if slower := writes.having(State.SLOWER):

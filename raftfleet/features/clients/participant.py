@@ -57,7 +57,7 @@ class _LatestCommands:
 class DrillClients(Participant):
     """Records the clients and their writes before the fault, and what has become of them afterwards.
 
-    A drill without an application waits for nothing.
+    A drill without an application waits for nothing. If ``is_halted`` is true, it injects no fault.
     """
 
     def __init__(
@@ -67,8 +67,10 @@ class DrillClients(Participant):
         control: Control,
         drill: Declaration,
         stop: Stop,
+        *,
+        is_halted: bool = False,
     ) -> None:
-        self._application = application
+        self._application, self._is_halted = application, is_halted
         self._census, self._control, self._drill, self._stop = census, control, drill, stop
         self._recorder, self._clock = control.recorder, control.cluster.clock
         self._found = ClientsFound()
@@ -78,11 +80,11 @@ class DrillClients(Participant):
     def observing(self, undo: Callable[[], object]) -> AbstractContextManager[str]:
         """Record the clients, before raftfleet's own clients can be mistaken for them."""
         del undo
+        if self._is_halted:
+            return nullcontext("the application did not recover from an earlier drill of this run")
         found = self._census.take()
         self._found = self._recorder.record(found)
         self._application.learn(has_clients=bool(found.clients))
-        if self._application.is_missing and not any(client.accepted for client in found.clients):
-            return nullcontext("the application has not written since an earlier drill of this run")
         if is_accepted(found):
             self._application.paces = []
         is_used = found.clients or self._application.paces
@@ -152,7 +154,7 @@ class DrillClients(Participant):
         has_clients = bool(self._found.clients or self._census.late() or self._application.paces)
         verify = verify and self._drill.leaves != "down" and self._control.writes.has_quorum()
         timeout = self._control.cluster.settings.wait_timeout
-        is_settled = partial(self._application.is_settled, since, timeout)
+        is_settled = partial(self._application.is_settled, since)
         if verify:
             self._await_silent_clients()
             if has_clients and self._found.detects_rejections:

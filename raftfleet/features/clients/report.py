@@ -82,7 +82,7 @@ class ClientsReport(FeatureReport):
                 "clients",
                 "; ".join(parts) or "no other client was seen",
                 _verdict(result),
-                minor=not (result.fates or result.contribution.application_outage),
+                minor=not (result.fates or any(each.has_written for each in result.writes)),
                 routine=not parts,
                 brief=parts[0] + "; ..." * (len(parts) > 1) if parts else "",
                 place=Place.AVAILABILITY,
@@ -167,11 +167,12 @@ def _writes(drills: Sequence[ApplicationWrites], *, has_clients: bool) -> str:
         if not writes.is_silent:
             after = f"{_rate(sum(each.rate for each in writes.objects))}/s"
         return f"{_rate(before)} application writes/s before the fault, {after} after it"
-    if reason := next((writes.unknown for writes in drills if writes.unknown), ""):
-        return f"the application's writes are unknown ({reason})" * has_clients
-    if any(writes.has_written for writes in drills):
-        return "no application wrote steadily before the fault"
-    return "no application writes were counted before the fault" * bool(drills)
+    for writes in drills:
+        if writes.unknown:
+            text = f"it is unknown whether the application's writes resumed ({writes.unknown})"
+            return text * (has_clients or writes.has_written)
+    consequence = ", so a rare writer's outage is unknown" * has_clients
+    return f"no application writes were counted before the fault{consequence}" * bool(drills)
 
 
 def _rate(rate: float) -> str:

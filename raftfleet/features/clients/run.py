@@ -17,7 +17,7 @@ lazy from raftfleet.workload.participants import Participant
 
 from .application import Application
 from .census import Census
-from .events import ClientsFound
+from .events import ClientsFollowed, ClientsFound
 from .participant import DrillClients
 from .settings import Settings, read_settings
 from .write_counter import WriteCounter
@@ -35,7 +35,7 @@ class ClientsRun(FeatureRun):
         super().__init__(run)
         self._census: Census | None = None
         self._counter: WriteCounter | None = None
-        self._application: Application | None = None
+        self._is_halted = False
 
     @cached_property
     def _settings(self) -> Settings:
@@ -52,6 +52,9 @@ class ClientsRun(FeatureRun):
         if not self._settings.enabled:
             yield
             return
+        # A drill that was refused for this reason has no finding of its own.
+        if not self._is_halted and (journal := self.run.recorder.journal()).of(ClientsFollowed):
+            self._is_halted = self.run.is_unproven(journal, "clients-recover")
         census = self._census = Census(self.run, control.cluster, self._settings)
         try:
             yield
@@ -96,9 +99,8 @@ class ClientsRun(FeatureRun):
             self.run.recorder.record(ClientsFound(disabled=True))
             return None
         self._start_counting(control)
-        stop, is_missing = (
-            self.run.signals.stop,
-            bool(self._application and self._application.is_missing),
+        stop = self.run.signals.stop
+        application = Application(self._counter, control, stop)
+        return DrillClients(
+            self._census, application, control, drill, stop, is_halted=self._is_halted
         )
-        self._application = Application(self._counter, control, stop, is_missing=is_missing)
-        return DrillClients(self._census, self._application, control, drill, stop)

@@ -20,7 +20,7 @@ lazy from raftfleet.journal.events import LogTally
 from .causes import cause_first
 from .weighing import run_checks
 
-__all__ = ["certain_violations"]
+__all__ = ["certain_violations", "is_unproven"]
 
 _AGE: Final = 1.0
 """The seconds in which a related event can still arrive, such as the reason for an exit."""
@@ -38,6 +38,12 @@ def certain_violations(journal: Journal, uncollected: Iterable[LogTally] = ()) -
         for finding in cause_first(findings)
         if finding.severity is Severity.VIOLATION
     ]
+
+
+def is_unproven(journal: Journal, check: str) -> bool:
+    """Return whether a check has failed the latest drill, or has made it inconclusive."""
+    findings = run_checks(next(drills_of(Run(journal), len(journal.spans) - 1)), [CHECKS[check]])
+    return any(finding.severity in {Severity.VIOLATION, Severity.GAP} for finding in findings)
 
 
 def _so_far(window: DrillFacts, uncollected: Iterable[LogTally]) -> tuple[Finding, ...]:

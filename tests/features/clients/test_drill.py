@@ -31,6 +31,7 @@ from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.table_cells import result_cells
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import Severity, judge
+from raftfleet.judge.verdict.certain import is_unproven
 from raftfleet.systems.protocol import ClientSession, Rejections, WriteCounting
 from raftfleet.testing.journal import Story
 from raftfleet.transport import Exited
@@ -38,6 +39,7 @@ lazy from raftfleet.features.clients.proxies import Proxy
 
 APP, SENTINEL, CONTROLLER, NODE_HOST = (f"192.0.2.{last}" for last in range(1, 5))
 TICK = 0.25
+UNKNOWN = "it is unknown whether the application's writes resumed"
 
 
 class World:
@@ -290,17 +292,63 @@ def test_the_usual_rate_of_new_connections_covers_the_whole_observation(world: W
     assert 4 <= world.crash().features[ApplicationClients].fates[0].client.connects < 4.1
 
 
-@pytest.mark.parametrize("seconds", [100, 999], ids=["it is back", "it is still silent"])
-def test_no_further_fault_is_injected_while_the_application_is_missing(
-    world: World, seconds
-) -> None:
-    world.hidden["shop"] = lambda: int(not world.is_out(seconds))
-    world.crash()
-    world.let(10)
-    world.counter._readings.clear()
-    world.let(4)
+def halts_the_run(world: World, monkeypatch: pytest.MonkeyPatch) -> bool:
+    """Return whether the two drills after this world's drill are refused."""
+    monkeypatch.setattr(run_module, "Census", Mock())
+    monkeypatch.setattr(run_module, "DrillClients", lambda *_, is_halted: is_halted)
+    monkeypatch.setattr(run_module.ClientsRun, "_settings", Settings())
+    run = run_module.ClientsRun(Mock(recorder=world.story.recorder, is_unproven=is_unproven))
+    control, refusals = Mock(**{"system.write_counting": None}), set()
+    for _ in range(2):
+        with run.watching(control):
+            world.story.drill("terms-monotonic")
+            refusals.add(run.join(control, Mock()))
+            world.story.end()
+    (is_refused,) = refusals
+    return is_refused
+
+
+def test_a_halted_run_injects_no_further_fault(world: World) -> None:
+    world.participant._is_halted = True
     with world.participant.observing(lambda: None) as obstacle:
-        assert bool(obstacle) == (seconds == 999)
+        assert obstacle == "the application did not recover from an earlier drill of this run"
+
+
+def test_an_accepted_reader_does_not_keep_the_run_going(monkeypatch) -> None:
+    world = World(monkeypatch, Settings(accepted={"192.0.2.9": "OPS-1"}))
+    world.writers[APP] = lambda: ["n1"] * (world.leader == "n1")
+    world.readers["192.0.2.9"] = lambda: ["n1", "n2", "n3"]
+    assert severities(world.crash()) == [Severity.GAP]
+    assert halts_the_run(world, monkeypatch)
+
+
+def test_a_rejected_client_halts_the_run_although_others_write(world: World, monkeypatch) -> None:
+    world.writers[APP], world.hidden["shop"] = lambda: ["n1"], lambda: 3
+    assert severities(world.crash())[0] is Severity.VIOLATION
+    assert halts_the_run(world, monkeypatch)
+
+
+@pytest.mark.parametrize("seconds", [25, 55])
+def test_a_long_pause_after_an_error_is_not_blamed_on_the_failed_host(world: World, seconds):
+    world.hidden["shop"] = lambda: int(not world.is_out(seconds))
+    world.hidden["audit"] = lambda: int(not world.is_out(seconds + 1))
+    drill = world.crash()
+    assert severities(drill) == []
+    assert drill.features[ApplicationClients].outage.lo <= seconds + 1
+
+
+def test_a_dead_application_delays_only_one_node_by_the_recovery_timeout(world: World) -> None:
+    world.hidden["shop"] = lambda: int(not world.is_out(999))
+    world.let(4)
+    with world.participant.observing(lambda: None):
+        world.killed, waits = world.story.now, []
+        for node in ("n2", "n3"):
+            world.story.stop(node, "KILL", took=0.01, status=None, lines=())
+            world.waited = 0
+            world.participant.await_recovery(node)
+            waits.append(round(world.waited))
+            world.story.start(node)
+    assert waits == [60, 20]
 
 
 def test_writes_that_cannot_be_read_are_neither_good_nor_bad(world: World) -> None:
@@ -378,21 +426,22 @@ def test_an_accepted_client_does_not_excuse_another_that_has_stopped(monkeypatch
     assert severities(world.crash()) == [Severity.GAP]
 
 
-def test_the_next_drill_of_a_run_learns_that_the_application_is_missing(monkeypatch) -> None:
-    monkeypatch.setattr(run_module, "DrillClients", lambda _census, application, *_: application)
-    run, control = run_module.ClientsRun(Mock()), Mock(**{"system.write_counting": None})
-    run._census = Mock()
-    first = run.join(control, Mock())
-    assert not first.is_missing
-    first.is_missing = True
-    assert run.join(control, Mock()).is_missing
-
-
 def test_a_single_burst_before_the_fault_is_no_application(world: World) -> None:
     ends_at = world.story.now + 1.5
     world.hidden["import"] = lambda: 500 * (world.story.now < ends_at)
     assert severities(world.crash()) == []
-    assert world.line("clients") == "no application wrote steadily before the fault"
+    assert world.line("clients") == f"{UNKNOWN} (they were too rare or irregular before the fault)"
+
+
+@pytest.mark.parametrize("period", [2, 30])
+def test_the_outage_of_a_rare_writer_that_has_died_is_unknown(world: World, period: int) -> None:
+    began = world.story.now + 0.5
+    world.readers[APP] = lambda: [world.leader]
+    world.hidden["cron"] = lambda: int(
+        not world.is_out(999) and (world.story.now - began + 1.1) % period < TICK
+    )
+    assert severities(world.crash()) == []
+    assert "is unknown" in world.line("clients").partition(";")[0]
 
 
 @pytest.mark.parametrize("cycles", [1, 99], ids=["idle", "busy"])
@@ -417,10 +466,12 @@ def test_a_pause_that_began_before_the_fault_is_no_outage(monkeypatch) -> None:
     assert world.crash(lambda: world.let(5)).features[ApplicationClients].outage is None
 
 
-def test_a_job_that_ends_before_the_fault_is_not_missed(world: World) -> None:
+def test_writes_that_end_before_the_fault_are_unknown(world: World, monkeypatch) -> None:
     ends_at = world.story.now + 4
     world.hidden["import"] = lambda: int(world.story.now < ends_at)
     assert severities(world.crash(lambda: world.let(5))) == []
+    assert world.line("clients") == f"{UNKNOWN} (they had stopped before the first fault)"
+    assert not halts_the_run(world, monkeypatch)
 
 
 def test_a_pinned_writer_fails_at_the_recovery_timeout(world: World) -> None:
@@ -433,7 +484,7 @@ def test_a_pinned_writer_fails_at_the_recovery_timeout(world: World) -> None:
 
 
 def test_a_writer_that_moves_before_the_recovery_timeout_passes(world: World) -> None:
-    moves_at = world.story.now + 85
+    moves_at = world.story.now + 125
     world.writers[APP] = lambda: ["n1" if world.story.now < moves_at else "n2"]
     drill = world.crash()
     assert (outcomes(drill), severities(drill)) == ({"app1": "connected"}, [Severity.WARNING])
@@ -441,7 +492,7 @@ def test_a_writer_that_moves_before_the_recovery_timeout_passes(world: World) ->
 
 
 def test_a_writer_that_gives_up_after_its_rejections_is_inconclusive(world: World) -> None:
-    ends_at = world.story.now + 45
+    ends_at = world.story.now + 85
     world.writers[APP] = lambda: ["n1"] * (world.story.now < ends_at)
     drill = world.crash()
     assert (outcomes(drill), severities(drill)) == ({"app1": "connected"}, [Severity.GAP])

@@ -64,8 +64,8 @@ def journal_with(application: str) -> Journal:
 EXPECTED = {
     "healthy": ("pass", "3.5-4.8 s", "is met"),
     "slow": ("fail", "17.2-18.3 s", "is EXCEEDED"),
-    "dead": ("inconclusive", "> 96.0 s", "could not be checked"),
-    "trying": ("fail", "> 96.0 s", "is EXCEEDED"),
+    "dead": ("inconclusive", "> 136.0 s", "could not be checked"),
+    "trying": ("fail", "> 136.0 s", "is EXCEEDED"),
     "unread": ("inconclusive", "unknown", "could not be checked"),
     "rejected": ("fail", "3.5-4.8 s", "could not be checked"),
 }

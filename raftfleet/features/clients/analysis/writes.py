@@ -88,20 +88,17 @@ class ApplicationWrites(Record, frozen=True):
         before = [r for r in drill.of(WritesCounted) if r.after.hi <= counters.t]
         has_written = any(reading.counts for reading in before)
         if not (paces := Counts(counters, before).paces(counters.t)):
-            return cls(has_written=has_written, unknown=counters.unknown)
+            unsteady = "they were too rare or irregular before the fault" * has_written
+            return cls(has_written=has_written, unknown=counters.unknown or unsteady)
         if (awaited := next(iter(drill.of(WritesAwaited)), None)) is None:
             return cls(has_written=True, unknown="the drill did not wait for them")
         counts = _counts(drill, counters)
-        objects = (_object_writes(drill, pace, counts, awaited) for pace in paces)
+        objects = tuple(filter(None, (_object_writes(drill, p, counts, awaited) for p in paces)))
+        if not objects:
+            return cls(has_written=True, unknown="they had stopped before the first fault")
         unread = next((f"{node}: {why}" for node, why in awaited.unread.items()), "")
         waited, rates = awaited.t - awaited.since, tuple(_rates(drill, counts, awaited))
-        return cls(
-            tuple(filter(None, objects)),
-            has_written=True,
-            unread=unread,
-            waited=waited,
-            rates=rates,
-        )
+        return cls(objects, has_written=True, unread=unread, waited=waited, rates=rates)
 
     def having(self, state: State) -> list[ObjectWrites]:
         """Return the objects that are in this state at the end."""
