@@ -84,6 +84,12 @@ class Defect(Record, frozen=True, kw_only=True):
         fixed = f"it is fixed in {affected.fixed}" if affected.fixed else ""
         return ", or ".join(filter(None, (fixed, self.workaround))) or "no fixed release is known"
 
+    def as_fact(self, version: str) -> dict[str, str]:
+        """Return the entry of the fact `known_defects` for an affected version."""
+        texts = {"reference": self.reference, "link": self.link, "symptom": self.symptom}
+        trigger = {"trigger": self.trigger.value, "triggered_by": self.trigger.phrase}
+        return {**texts, "version": version, "remedy": self.remedy(version), **trigger}
+
 
 def load_defects(paths: Iterable[Path], facts: Collection[str]) -> tuple[Defect, ...]:
     """Read the files that exist. A later entry replaces an earlier one with the same reference."""

@@ -15,6 +15,8 @@ from raftfleet.cluster.hosts.host_shell import (
 )
 from raftfleet.cluster.inspection.hidden_processes import HIDDEN_NODE
 from raftfleet.cluster.supervisors import ExternalContainer, ExternalPod, unit_of
+from raftfleet.domain.audit import Gap
+from raftfleet.systems.facts.boot import BootScripts, find_call, start_pattern
 from raftfleet.systems.facts.unknown import ROOT, UnknownFactError
 from raftfleet.systems.queries import Response
 from raftfleet.util.addresses import host_port
@@ -50,6 +52,7 @@ HOST_FACTS: Final = (
     "disks",
     "volatile_data",
     "clock_offset",
+    "boot_scripts",
     *_BOOT_FACTS,
     *_RESTART_FACTS,
     *_PROCESS_FACTS,
@@ -89,7 +92,14 @@ def read_host(
 
     A node that ``responds`` to status requests is running, even if its process is not visible.
     """
-    reply = shell.ask("audit_host.sh", *directories, timeout=timeout)
+    code = host_script("audit_boot_scripts.sh")
+    reply = shell.ask("audit_host.sh", *directories, timeout=timeout, boot_code=code)
+    scripts: dict[str, list[str]] = {}
+    for line in b64decode(reply.last("boot_scripts")).decode("utf-8", "replace").splitlines():
+        path, _, text = line.partition(":")
+        scripts.setdefault(plain(path), []).append(plain(text))
+    unread = scripts.pop("unreadable", None)
+    hidden = _hidden(unread[0], None) if unread else None
     return {
         "host_id": reply.last("machine"),
         "machine_id": plain(reply.last("machine_id"))[:16],
@@ -98,7 +108,8 @@ def read_host(
         "disks": _disks(reply, directories),
         "volatile_data": volatile_data(reply, directories),
         "clock_offset": _clock_offset(reply),
-        **_boot_facts(reply),
+        "boot_scripts": hidden or scripts,
+        **_boot_facts(reply, scripts, hidden),
         **_restart_facts(reply, in_container=is_in_container(shell)),
         **_process_facts(reply, responds=responds),
     }
@@ -113,14 +124,21 @@ def _clock_offset(reply: Reply) -> dict[str, float] | UnknownFactError:
     return {"min": round(host_time - reply.received, 3), "max": round(host_time - reply.sent, 3)}
 
 
-def _boot_facts(reply: Reply) -> dict[str, Any]:
+def _boot_facts(
+    reply: Reply, scripts: BootScripts, hidden: UnknownFactError | None
+) -> dict[str, Any]:
     if "starts_at_boot" not in reply:
         return dict.fromkeys(_BOOT_FACTS, UnknownFactError("what starts the node is unknown"))
-    return {
-        "starts_at_boot": reply.last("starts_at_boot") == "yes",
-        "boot_state": plain(reply.last("boot_state")),
-        "boot_unit": plain(reply.last("boot_unit")),
-    }
+    state, unit = plain(reply.last("boot_state")), plain(reply.last("boot_unit"))
+    starts: bool | UnknownFactError = reply.last("starts_at_boot") == "yes"
+    names = plain(reply.last("boot_names") or unit or reply.last("service")).split()
+    if not starts and state not in {"masked", "not-found", "no unit or container"}:
+        if call := find_call(scripts, start_pattern(names)):
+            doubt = f"{call.source} can start the node at boot, depending on a condition"
+            starts = call.certain or UnknownFactError(doubt, gap=Gap.OUT_OF_SCOPE)
+        else:
+            starts = hidden or False
+    return {"starts_at_boot": starts, "boot_state": state, "boot_unit": unit}
 
 
 def _restart_facts(reply: Reply, *, in_container: bool) -> dict[str, Any]:
@@ -194,7 +212,7 @@ def _disks(reply: Reply, directories: Sequence[str]) -> list[dict[str, Any]] | U
     return disks or UnknownFactError("the data directory is unknown")
 
 
-def _hidden(path: str, partial: list[Any]) -> UnknownFactError:
+def _hidden(path: str, partial: list[Any] | None) -> UnknownFactError:
     return UnknownFactError(f"the login user cannot inspect {path}", ROOT, partial)
 
 

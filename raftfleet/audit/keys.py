@@ -205,7 +205,7 @@ DEFECT: Final = {
     "symptom": "What happens. Required.",
     "link": "The address of the report.",
     "versions": "A list of ranges, each with the optional keys `first`, `last` and `fixed`. Without `last`, a range ends before `fixed`. Required.",
-    "when": "A further condition on the facts of a node.",
+    "when": "A condition on the facts of a node, for a defect that needs a certain component or setting, such as a kind of DCS. If it is unknown, the rule `known-defects` cannot pass.",
     "trigger": "What causes it: `fault`, `upgrade`, `membership-change` or `normal-operation`. The default is `upgrade` or `membership-change` if `faults` lists only `raft_upgrade` or only `raft_member`, and otherwise `fault`.",
     "workaround": "What to do, apart from upgrading to `fixed`.",
     "checks": "The checks that the defect violates in a drill.",
@@ -283,7 +283,7 @@ NODE_FACTS: Final = {
     "supervisor": "What runs the node: `systemd`, `container`, `pod` or `commands`. It is `none` for a node that raftfleet runs without a supervisor.",
     "deployed": "Whether raftfleet deployed the node.",
     "service": "The name of the node's unit or container.",
-    "starts_at_boot": "Whether the node starts when its host boots.",
+    "starts_at_boot": "Whether the node starts when its host boots, through its own supervisor or one of the `boot_scripts`.",
     "boot_state": "The supervisor's setting that decides this, such as `disabled`.",
     "boot_unit": "The unit that has to start at boot: the node's own, the container engine's or the kubelet's. It is empty if a container's restart policy rules out a start.",
     "restarts": "Whether the supervisor restarts the node after SIGKILL.",
@@ -316,5 +316,6 @@ PROCESS_FACTS: Final = {
     "missing_files": "The configuration files that are named but do not exist.",
     "text": "All those files as one text.",
     "config": "Their parsed and merged settings.",
+    "boot_scripts": "The commands of the host's enabled services and `@reboot` jobs, and the lines of the shell scripts that they call, by path.",
 }
 """These can hold secrets. Facts can use them, but rules cannot, so they are never stored."""

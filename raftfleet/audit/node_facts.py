@@ -118,7 +118,7 @@ class NodeFacts:
             ("settings", *rules.variables): self._read_settings,
             ("data_directories",): self._read_data_directories,
             host.HOST_FACTS: self._read_host,
-            tuple(keys.PROCESS_FACTS): self._read_process,
+            tuple(keys.PROCESS_FACTS.keys() - host.HOST_FACTS): self._read_process,
             ("peer_probes", "start_problems", "unit_access"): self._read_next_start,
         }
         self._readers = {name: (names, read) for names, read in readers.items() for name in names}
@@ -302,14 +302,15 @@ class NodeFacts:
         version = self.get("version")
         if not version_number(version):
             raise UnknownFactError(f"{version} is not a release number", gap=Gap.OUT_OF_SCOPE)
-        defects = [
-            {"reference": d.reference, "link": d.link, "symptom": d.symptom}
-            | {"version": version, "remedy": remedy}
-            | {"trigger": d.trigger.value, "triggered_by": d.trigger.phrase}
-            for d in self._rules.defects
-            if (remedy := d.remedy(version))
-            and (not d.when or value_of(self._scope(names_in(d.when)), d.when))
-        ]
+        defects, why = [], None
+        for defect in (defect for defect in self._rules.defects if defect.remedy(version)):
+            try:
+                if not defect.when or value_of(self._scope(names_in(defect.when)), defect.when):
+                    defects.append(defect.as_fact(version))
+            except UnknownFactError as error:  # the other defects are still reported
+                why = error.unknown
+        if why:
+            raise UnknownFactError.because(why, defects)
         return {"known_defects": defects}
 
     def _read_settings(self) -> dict[str, Any]:

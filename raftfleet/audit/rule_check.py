@@ -47,7 +47,7 @@ _LATER_FACTS: Final = (
     "ignored_settings",
     *keys.PROXY_FACTS,
 )
-_ADDED_TO_RULES: Final = {"removed_wal": {"after": ""}}
+_ADDED_TO_RULES: Final = {"removed_wal": {"after": ""}, "bootstrap_script": None}
 """The facts that a released rule has gained, with the values that keep its results on stored audits."""
 _STOPPED: Final = UnknownFact("the node is not running", gap=Gap.OUT_OF_SCOPE)
 _NOT_LISTED: Final = UnknownFact("the voter is not in the inventory", gap=Gap.OUT_OF_SCOPE)

@@ -170,7 +170,8 @@ class Connection:
             epoch = time.time() - time.monotonic()
             return without_documentation(reply.text), reply.sent + epoch, reply.received + epoch
 
-        request = (script, words, variables | {"seconds": 0, "guard": "", "in_unit": ""})
+        ignored = dict.fromkeys(("seconds", "guard", "in_unit", "boot_code"))
+        request = (script, words, variables | ignored)
         if script == "audit_start.sh":  # like a script's text, its checks are tested without hosts
             request = (script, msgspec.json.decode(variables["stdin"].splitlines()[-1])["targets"])
         text, sent, received = self._call(request, tuple, send)

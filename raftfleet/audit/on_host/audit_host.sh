@@ -35,7 +35,7 @@ print_boot() {
   load_unit "$1"
   [ -n "$u_LoadState" ] || return 1 # systemctl has failed
   node_requires=$u_Requires node_after=$u_After
-  echo "boot_unit $u_Id"
+  printf '%s\n' "boot_unit $u_Id" "boot_names $u_Names"
   if starts_at_boot "$u_Id"; then
     printf '%s\n' "starts_at_boot yes" "boot_state enabled"
   else
@@ -178,6 +178,11 @@ elif [ -n "$manifest" ] && pod=$(manifest_text) && [ -n "$pod" ]; then
   policy=$(printf '%s\n' "$pod" | sed -n 's/^ *"\{0,1\}restartPolicy"\{0,1\}: *"\{0,1\}\([A-Za-z]*\).*/\1/p' | tail -n 1)
   printf '%s\n' "service ${manifest##*/}" "restart restartPolicy: ${policy:-Always}"
 fi
+
+printf 'boot_scripts '
+if [ -n "$sudo" ] && is_permitted /bin/sh -c :; then as_root /bin/sh -c "$boot_code"; else sh -c "$boot_code"; fi </dev/null 2>/dev/null |
+  base64 | tr -d '\n'
+echo
 
 # print_disk PLACE USAGE: the fifth word of the usage is the file system's type, and the mount point follows the sixth.
 print_disk() {

@@ -17,6 +17,7 @@ defects:
     link: https://github.com/etcd-io/etcd/issues/14571
     symptom: with authentication, a new member can miss the writes of users other than root
     versions: [{first: 3.5.0, fixed: 3.5.6}]
+    when: exposition is not search('(?m)^etcd_debugging_auth_revision [01]$')    # no user or role was ever added
     checks: [stores-equal, writes-survive]
     faults: [raft_member]
   etcd#14685:

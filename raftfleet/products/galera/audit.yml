@@ -117,6 +117,11 @@ facts:
   bootstrap_setting:
     about: The setting with which the next start would bootstrap a cluster, or an empty string.
     function: galera.bootstrap_setting
+  bootstrap_script:
+    about: >-
+      The command with which the host's boot can bootstrap a cluster, with `text`, `certain` (whether it has no condition) and `forces`
+      (whether its script overrides `safe_to_bootstrap`). It is none if there is no such command.
+    function: galera.bootstrap_script
   seed_hosts: {function: galera.seed_hosts}
   seeds:
     about: How many other current members the next start would find in `wsrep_cluster_address`.
@@ -288,16 +293,21 @@ rules:
       the rows into a new table, because an added AUTO_INCREMENT column can differ between the nodes
 
   bootstrap-left-on:
-    about: A node would bootstrap a cluster at its next start, instead of joining this one.
+    about: A node would bootstrap a cluster at its next start or boot, instead of joining this one.
     kind: restart
     applies: cluster_size > 1
-    when: bootstrap_setting
-    critical: loses_quorum
-    evidence: "{{ bootstrap_setting }}"
+    when: bootstrap_setting or bootstrap_script
+    critical: loses_quorum if bootstrap_setting else bootstrap_script.certain and (bootstrap_script.forces or loses_quorum)
+    evidence: "{{ bootstrap_setting or bootstrap_script.text }}"
     consequence: >-
-      after a crash or restart, the node refuses to start because bootstrapping is not safe. If grastate.dat marks it as safe, it
-      founds a second cluster that accepts writes
+      after a {{ 'crash or restart' if bootstrap_setting else 'reboot' }}, a node that bootstraps founds a second cluster that accepts
+      writes. If grastate.dat does not mark it as safe to bootstrap, it refuses to start instead
     causes:
+      script:
+        when: not bootstrap_setting
+        fix: >-
+          make the boot start the node's service normally, and leave grastate.dat unchanged. Bootstrap only after checking that all nodes
+          are down and that this node has the latest data. If the script already checks both, accept this finding. No restart is needed
       option:
         when: bootstrap_setting is search('wsrep_new_cluster')
         fix: remove `wsrep_new_cluster` from the option files. No restart is needed
@@ -309,8 +319,10 @@ rules:
     fix: >-
       list all nodes in `wsrep_cluster_address` in the option files. No restart is needed. Do not use `SET GLOBAL wsrep_cluster_address`,
       which disconnects the node
-    refuses: [restart]
-    out_after_restart: true
+    refuses:
+      restart: bootstrap_setting
+      reboot: not bootstrap_setting and bootstrap_script.certain
+    out_after_restart: bootstrap_setting or bootstrap_script.certain
 
   incomplete-cluster-address:
     about: "`wsrep_cluster_address` omits members of the cluster."

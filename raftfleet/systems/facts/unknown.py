@@ -32,6 +32,6 @@ class UnknownFactError(Exception):
         self.unknown, self.partial = UnknownFact(reason, needs, internal, gap, timed_out), partial
 
     @classmethod
-    def because(cls, unknown: UnknownFact) -> UnknownFactError:
+    def because(cls, unknown: UnknownFact, partial: list[Any] | None = None) -> UnknownFactError:
         """Return the error for something that depends on an unknown fact."""
-        return cls(**asdict(unknown))
+        return cls(partial=partial, **asdict(unknown))

@@ -78,6 +78,14 @@ def test_both_lock_defects_of_patroni_explain_the_same_violations() -> None:
     assert {*defects["patroni#2689"].checks} == {*defects["patroni#3318"].checks}
 
 
+@pytest.mark.parametrize("system", SYSTEMS)
+def test_a_defect_that_names_another_component_or_a_mode_has_a_condition(system: str) -> None:
+    others = "|".join({"etcd", "consul", "zookeeper", "sentinel", "haproxy"} - {system})
+    needs = rf"(?i)\b({others})\b|^(with authentication|in \w+ mode|a single node)|`"
+    for defect in load_rules(system_named(system, ())).defects:
+        assert defect.when or not re.search(needs, f"{defect.symptom} {defect.workaround}")
+
+
 def test_a_misspelt_trigger_is_refused(tmp_path: Path) -> None:
     path = tmp_path / "db.yml"
     path.write_text("defects: {one: {symptom: data is lost, versions: [{}], trigger: upgade}}")

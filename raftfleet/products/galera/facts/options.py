@@ -2,11 +2,15 @@
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 
 from raftfleet.playbook.templating.filters.numbers import FILTERS
+from raftfleet.systems.facts.boot import BootScripts, find_call
 from raftfleet.systems.facts.unknown import UnknownFactError
 
+_BOOTSTRAP: Final = r"\bgalera_new_cluster\b|(?<=[ =])--wsrep[-_]new[-_]cluster\b(?![)|])|\b(mysql|mariadb)[ @]bootstrap\b"
+_LAUNCHER: Final = re.compile(r"/(mysql|mariadb)(d?[-_]safe|[.]server)?$")
+"""The vendor's start scripts, which bootstrap only on request."""
 _SUSPECT_TIMEOUT: Final = "evs.suspect_timeout"
 _QUORUM_OPTIONS: Final = ("pc.ignore_sb", "pc.ignore_quorum", "pc.recovery")
 _LISTED_ONLY_IF_SET: Final = re.compile(
@@ -198,6 +202,19 @@ def bootstrap_setting(
     ):
         return "the unit passes --wsrep-new-cluster"
     return ""
+
+
+def bootstrap_script(boot_scripts: BootScripts) -> dict[str, Any] | None:
+    """Describe the command with which the host's boot can bootstrap a cluster, if there is one."""
+    scripts = {path: lines for path, lines in boot_scripts.items() if not _LAUNCHER.search(path)}
+    if not (call := find_call(scripts, _BOOTSTRAP)):
+        return None
+    lines = (line for path in call.files for line in boot_scripts[path])
+    forces = any(re.search(r"\bsed .*safe_to_bootstrap|safe_to_bootstrap: *1.*>", x) for x in lines)
+    when = "at every boot" if call.certain else "at boot, depending on a condition"
+    also = ", and sets safe_to_bootstrap in grastate.dat" * forces
+    text = f"{call.source} runs `{call.command}` {when}{also}"
+    return {"text": text, "certain": call.certain, "forces": forces}
 
 
 def seed_hosts(planned: Mapping[str, str]) -> list[str]:

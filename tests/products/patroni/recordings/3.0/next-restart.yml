@@ -14,10 +14,21 @@ patroni:
     - max_files_per_process is 500 in the configuration of Patroni or PostgreSQL, but 1000 in the running process
     - work_mem is 70mb in the configuration of Patroni or PostgreSQL, but 4mb in the running process
     fix_restarts: true
+  setting-not-in-effect: unchecked
   certificate-expiry:
     critical: 10.77.243.13
     evidence:
     - the certificate CN=n3 (/etc/tls/server.crt, port 5432) expires on 2027-01-02
+    fix_restarts: true
+  known-defects:
+    warning: 10.77.243.11, 10.77.243.12, 10.77.243.13
+    evidence:
+    - 'patroni#3102 affects 3.0.2 with PostgreSQL 15.18: when the leader''s disk is full, PostgreSQL stops and no replica is promoted (no fixed
+      release is known)'
+    - '10.77.243.12, 10.77.243.13: patroni#2689 affects 3.0.2 with PostgreSQL 15.18: a deposed leader can reacquire the lock, which loses the
+      writes of the new leader (upgrade Patroni)'
+    - '10.77.243.12, 10.77.243.13: patroni#3318 affects 3.0.2 with PostgreSQL 15.18: after a partition, nodes read an outdated leader lock from
+      the returning etcd member, and the old leader is promoted again (it is fixed in 3.3.7, or enable pre-vote in etcd, which makes it less likely)'
     fix_restarts: true
   delayed-replica-stranded: unchecked
   no-watchdog:
@@ -47,7 +58,6 @@ patroni:
     - also replication on n1, replication on n3
     refuses: failover, restart, partition, leader-crash
     blocks_restarts: true
-  setting-not-in-effect: unchecked
   configuration-not-reloadable:
     warning: 10.77.243.13
     evidence:
@@ -63,13 +73,3 @@ patroni:
     warning: 10.77.243.11, 10.77.243.12, 10.77.243.13
     evidence:
     - ssl is off on 10.77.243.11, 10.77.243.12; on on 10.77.243.13
-  known-defects:
-    warning: 10.77.243.11, 10.77.243.12, 10.77.243.13
-    evidence:
-    - 'patroni#2689 affects 3.0.2 with PostgreSQL 15.18: a deposed leader can reacquire the lock, which loses the writes of the new leader (upgrade
-      Patroni)'
-    - 'patroni#3102 affects 3.0.2 with PostgreSQL 15.18: when the leader''s disk is full, PostgreSQL stops and no replica is promoted (no fixed
-      release is known)'
-    - 'patroni#3318 affects 3.0.2 with PostgreSQL 15.18: after a partition, nodes read an outdated leader lock from the returning etcd member,
-      and the old leader is promoted again (it is fixed in 3.3.7, or enable pre-vote in etcd, which makes it less likely)'
-    fix_restarts: true

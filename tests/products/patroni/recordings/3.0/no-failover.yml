@@ -51,8 +51,8 @@ patroni:
       Patroni)'
     - 'patroni#3102 affects 3.0.2 with PostgreSQL 15.18: when the leader''s disk is full, PostgreSQL stops and no replica is promoted (no fixed
       release is known)'
-    - 'patroni#3318 affects 3.0.2 with PostgreSQL 15.18: after a partition, nodes read an outdated leader lock from the returning etcd member,
-      and the old leader is promoted again (it is fixed in 3.3.7, or enable pre-vote in etcd, which makes it less likely)'
+    - '10.77.243.11, 10.77.243.13: patroni#3318 affects 3.0.2 with PostgreSQL 15.18: after a partition, nodes read an outdated leader lock from
+      the returning etcd member, and the old leader is promoted again (it is fixed in 3.3.7, or enable pre-vote in etcd, which makes it less likely)'
     fix_restarts: true
   no-watchdog:
     warning: 10.77.243.11, 10.77.243.12, 10.77.243.13
