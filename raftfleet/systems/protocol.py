@@ -55,13 +55,7 @@ from .capabilities.logs import OUTPUT, LogCapability, Logs
 from .capabilities.membership import Membership, MembershipCapability, Peers
 from .capabilities.operations import MaintenanceOperation, OperationCapability, Switchover
 from .capabilities.replicas import Digests, Listing, ReplicaCapability, Store, StoreDigest
-from .capabilities.sessions import (
-    ClientSession,
-    CounterName,
-    Rejections,
-    SessionCapability,
-    WriteCounting,
-)
+from .capabilities.sessions import ClientSession, CounterName, Rejections, SessionCapability
 from .capabilities.status import Leadership, SeenStatus, StatusCapability
 
 __all__ = [
@@ -115,7 +109,6 @@ __all__ = [
     "Unknown",
     "UnsentError",
     "Watches",
-    "WriteCounting",
     "WriteOutcome",
     "Writes",
     "needed",

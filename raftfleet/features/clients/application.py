@@ -48,7 +48,7 @@ class Application:
             now, counts = self._clock.monotonic(), counter.counts()
             if any(r.counts for readings in counts.by_node.values() for r in readings):
                 return now >= began + BASELINE and bool(counts.paces(now))
-            return now >= began + counter.counters.delay + (BASELINE if has_clients else PERIOD)
+            return now >= began + (BASELINE if has_clients else PERIOD)
 
         self._wait(is_known, _LONGEST_BASELINE)
         counter.record()
@@ -96,11 +96,15 @@ class Application:
         limit = self._timeout if states == {State.SILENT} else _PATIENCE
         return states == {State.WRITING} or now >= since + limit
 
-    def finish(self, since: float | None) -> None:
-        """Stop counting. ``since`` is the start of the final wait, or None if there was none."""
+    def finish(self, since: float, *, verify: bool) -> None:
+        """Wait for the usual writes after ``since`` if ``verify`` is true, and stop counting."""
+        if verify and not self.is_settled(since):
+            with self._recorder.waiting("the application to write again", self._timeout):
+                self._wait(lambda: self.is_settled(since), self._timeout)
         if counter := self._counter:
+            is_complete = verify and self.is_settled(since)  # an interrupted wait proves nothing
             now, unread = self._clock.monotonic(), self._unread(counter)
             counter.stop()
-            if self.paces and since is not None:
+            if self.paces and is_complete:
                 awaited = WritesAwaited(t=now, since=since, missed=self._missed, unread=unread)
                 self._recorder.record(awaited)

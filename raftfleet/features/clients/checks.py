@@ -19,7 +19,7 @@ from .analysis.connections import Outcome
 from .domain.rejections import ACCESS
 from .domain.writes import State
 from .result import CHECK, ApplicationClients, Lockout, Silence
-lazy from .analysis.writes import ApplicationWrites, ObjectWrites
+lazy from .analysis.writes import ObjectWrites
 
 __all__ = ["CLIENTS_RECOVER"]
 
@@ -34,8 +34,8 @@ def _judge(drill: DrillFacts) -> Iterator[Finding]:
     yield from map(_locked_out, result.lockouts)
     if all(lockout.is_accepted for lockout in result.lockouts):
         yield from map(_silent, result.silences)
-    if not result.silences:
-        yield from _warnings(result)
+    for text, hint in () if result.silences else _warnings(result):
+        yield Finding(CHECK, Severity.WARNING, text, stated=True, hint=hint)
 
 
 def _silent(silence: Silence) -> Finding:
@@ -63,37 +63,30 @@ def _subject(objects: Sequence[ObjectWrites]) -> str:
     return "the application's writes" + f" ({some_of(names)})" * bool(names)
 
 
-def _changed_writes(writes: ApplicationWrites, *, has_pinned: bool) -> Iterator[tuple[str, str]]:
-    """Yield the text and the hint of each warning about writes that have returned only in part."""
-    # The warning about a pinned client says the same, and names that client.
-    for node in dict.fromkeys(o.needed for o in writes.objects if o.needed and not has_pinned):
-        subject = _subject([each for each in writes.objects if each.needed == node])
-        causes = "they depend on that host, or the application waits very long after an error"
-        yield f"{subject} came back only after {node} did, so {causes}", _ALL_ADDRESSES
-    if silent := writes.having(State.SILENT):
-        yield f"{_subject(silent)} have not resumed, although others have", _LOOK
-    if slower := writes.having(State.SLOWER):
-        before, after = sum(each.pace.rate for each in slower), sum(each.rate for each in slower)
-        yield f"{_subject(slower)} have fallen from {before:.1f} to {after:.1f} per second", _LOOK
-
-
-def _warnings(result: ApplicationClients) -> Iterator[Finding]:
+def _warnings(result: ApplicationClients) -> Iterator[tuple[str, str]]:
+    """Yield the text and the hint of each warning about an application that recovered only in part."""
     pinned = [fate for fate in result.having(Outcome.PINNED) if not fate.client.accepted]
     for node in dict.fromkeys(fate.node for fate in pinned):
         names = [fate.client.label for fate in pinned if fate.node == node]
         subject = f"the client{'s' * (len(names) > 1)} {some_of(names)}"
-        text = (
-            f"{subject} came back only when {node} did, and would not survive the loss of that host"
-        )
-        yield Finding(CHECK, Severity.WARNING, text, stated=True, hint=_ALL_ADDRESSES)
-    for writes in result.writes:
-        for text, hint in _changed_writes(writes, has_pinned=bool(pinned)):
-            yield Finding(CHECK, Severity.WARNING, text, stated=True, hint=hint)
+        consequence = "and would not survive the loss of that host"
+        yield f"{subject} came back only when {node} did, {consequence}", _ALL_ADDRESSES
+    objects = [each for writes in result.writes for each in writes.objects]
+    # The warning about a pinned client says the same, and names that client.
+    for node in dict.fromkeys(each.needed for each in objects if each.needed and not pinned):
+        subject = _subject([each for each in objects if each.needed == node])
+        causes = "they depend on that host, or the application waits very long after an error"
+        yield f"{subject} came back only after {node} did, so {causes}", _ALL_ADDRESSES
+    if silent := [each for each in objects if each.state is State.SILENT]:
+        yield f"{_subject(silent)} have not resumed, although others have", _LOOK
+    if slower := [each for each in objects if each.state is State.SLOWER]:
+        before, after = sum(each.pace.rate for each in slower), sum(each.rate for each in slower)
+        yield f"{_subject(slower)} have fallen from {before:.1f} to {after:.1f} per second", _LOOK
     for rejection in result.unattributed[:_MOST_WARNINGS]:
-        source = rejection.address or "another client"
+        source = rejection.address or "a client"
         text = f"{rejection.node} repeatedly rejected requests of {source} after the recovery: {rejection.text}"
         hint = f"find out which application sends them to {rejection.node}, and whether it works"
-        yield Finding(CHECK, Severity.WARNING, text, stated=True, hint=hint)
+        yield text, hint
 
 
 def _locked_out(lockout: Lockout) -> Finding:

@@ -81,6 +81,11 @@ class ClientsFound(Notice, frozen=True, kw_only=True, tag="clients.found"):
     disabled: bool = False
 
     @property
+    def is_accepted(self) -> bool:
+        """Whether clients were active, and the user has accepted all of them."""
+        return {bool(client.accepted) for client in self.clients if client.pause} == {True}
+
+    @property
     def text(self) -> str:
         """A sentence that names the busiest clients, or "" if there are none."""
         count, named = len(self.clients), self.clients[:_NAMED]
@@ -114,18 +119,14 @@ class ClientsFollowed(Event, frozen=True, kw_only=True, tag="clients.followed"):
     """When the nodes responded to the clients of `ClientsFound`, until ``t``.
 
     Attributes:
-        spans: The periods of responses, by the client's address and by node or proxy.
+        spans: The latest period of responses, by the client's address and by node or proxy.
         missed: For each client, the nodes without which it was awaited in vain.
-        gaps: For each node, the periods in which its connections were not observed.
         connects: For each client, its new connections per second after the cluster had recovered.
-        late: The number of other addresses that appeared only after `ClientsFound`.
     """
 
     spans: dict[str, dict[str, tuple[Span, ...]]] = msgspec.field(default_factory=dict)
     missed: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
-    gaps: dict[str, tuple[tuple[float, float], ...]] = msgspec.field(default_factory=dict)
     connects: dict[str, float] = msgspec.field(default_factory=dict)
-    late: int = 0
 
 
 class Rejection(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -201,13 +202,11 @@ class WritesCounted(Event, frozen=True, kw_only=True, tag="clients.writes"):
 class WriteCounters(Event, frozen=True, kw_only=True, tag="clients.counters"):
     """The readings until ``t`` show the application's usual writes. raftfleet's own begin later.
 
-    ``unknown`` is the reason if writes cannot be counted. The other fields are those of the
-    adapter's `WriteCounting`.
+    ``unknown`` is the reason if writes cannot be counted. ``own`` has the counters that include
+    raftfleet's writes, each with the least and the most that one write adds.
     """
 
-    delay: float = 0.0
     own: dict[str, tuple[int, int]] = msgspec.field(default_factory=dict)
-    forwarded: bool = False
     unknown: str = ""
 
 

@@ -4,8 +4,6 @@ import math
 from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from functools import partial
-from itertools import pairwise
 from typing import Final
 
 from raftfleet.util.threads import parallel_dict
@@ -13,12 +11,11 @@ from raftfleet.util.waiting import Stop, attempts, sleep, wait_until
 from raftfleet.workload.participants import Participant
 lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
-lazy from raftfleet.systems.protocol import ClientSession
 
 from .census import BASELINE, Census
-from .domain.rejections import ACCESS, QUIET, READ_ONLY, blamed_clients, is_accepted
+from .domain.rejections import ACCESS, QUIET, READ_ONLY, blamed_clients
 from .domain.writes import longest_usual_pause
-from .events import Client, ClientsFollowed, ClientsFound, RejectionsChecked, Span
+from .events import Client, ClientsFollowed, ClientsFound, RejectionsChecked
 from .rejections import RejectionCounter
 lazy from .application import Application
 
@@ -29,29 +26,6 @@ GRACE: Final = 10.0
 _LONGEST_GRACE: Final = 30.0
 _POLL: Final = 0.1
 _READING: Final = 1.0
-_MOST_SPANS: Final = 40
-_REPORTED_AFTER: Final = 5.0
-"""A host whose latest sample is older than this many seconds counts as unobserved."""
-
-
-class _LatestCommands:
-    """Remembers whether a client's sessions on a node were ever seen with a rejected command."""
-
-    def __init__(self) -> None:
-        self._is_suspect: dict[str, dict[str, bool]] = defaultdict(dict)
-
-    def add(self, sessions: Mapping[str, Sequence[ClientSession]], clients: set[str]) -> None:
-        for node, listed in sessions.items():
-            known = self._is_suspect[node]
-            for session in listed:
-                if session.address in clients and not (session.internal or session.suspect is None):
-                    known[session.address] = bool(known.get(session.address) or session.suspect)
-
-    def addresses(self, *, suspect: bool) -> dict[str, tuple[str, ...]]:
-        return {
-            node: tuple(address for address in known if known[address] is suspect)
-            for node, known in self._is_suspect.items()
-        }
 
 
 class DrillClients(Participant):
@@ -85,12 +59,12 @@ class DrillClients(Participant):
         found = self._census.take()
         self._found = self._recorder.record(found)
         self._application.learn(has_clients=bool(found.clients))
-        if is_accepted(found):
+        if found.is_accepted:
             self._application.paces = []
         is_used = found.clients or self._application.paces
         if is_used and ACCESS in self._control.system.rejection_kinds:
             self._baseline.read(self._live())
-            if self._baseline.has_denied_access:  # in the past, or all the time?
+            if any(key.kind == ACCESS for key in +self._baseline.totals):  # only in the past?
                 sleep(BASELINE, self._clock, self._stop)
                 self._baseline.read(self._live())
         return nullcontext("")
@@ -120,12 +94,11 @@ class DrillClients(Participant):
             return without not in state.live() or without in state.isolated
 
         def waiting() -> list[Client]:
-            if not is_unavailable():
-                return []
             return [
                 client
                 for client in self._followed
-                if without not in self._missed.get(client.address, ())
+                if is_unavailable()
+                and without not in self._missed.get(client.address, ())
                 and not self._census.is_on_host_of(client.address, without)
                 and self._last_response(client.address, [without])
                 > self._last_response(client.address, others)
@@ -150,20 +123,15 @@ class DrillClients(Participant):
 
     def drain(self, *, verify: bool) -> None:
         """Wait for the clients, and record what became of them. raftfleet's own have stopped."""
-        since, opened = self._clock.monotonic(), self._opened()
+        since = self._clock.monotonic()
+        opened = {client.address: self._opened(client) for client in self._found.clients}
         has_clients = bool(self._found.clients or self._census.late() or self._application.paces)
         verify = verify and self._drill.leaves != "down" and self._control.writes.has_quorum()
-        timeout = self._control.cluster.settings.wait_timeout
-        is_settled = partial(self._application.is_settled, since)
         if verify:
             self._await_silent_clients()
             if has_clients and self._found.detects_rejections:
-                self._check_rejections(is_settled)
-            if not is_settled():
-                with self._recorder.waiting("the application to write again", timeout):
-                    wait_until(is_settled, timeout, _POLL, self._clock, self._stop)
-        # A shortened wait proves nothing.
-        self._application.finish(since if verify and is_settled() else None)
+                self._check_rejections(lambda: self._application.is_settled(since))
+        self._application.finish(since, verify=verify)
         if has_clients:
             self._recorder.record(self._summary(since, opened))
         self._census.watcher.cancel()
@@ -191,7 +159,8 @@ class DrillClients(Participant):
         counter = RejectionCounter(cluster, self._census.proxies, with_logs=True)
         counter.read(nodes)
         since, before = self._clock.monotonic(), self._requests({})
-        timeout, commands = cluster.settings.wait_timeout, _LatestCommands()
+        timeout, window = cluster.settings.wait_timeout, self._window()
+        suspects, harmless = defaultdict[str, set[str]](set), defaultdict[str, set[str]](set)
 
         def checked() -> RejectionsChecked:
             return RejectionsChecked(
@@ -201,41 +170,45 @@ class DrillClients(Participant):
                 rejections=counter.rejections(self._baseline),
                 requests=self._requests(before),
                 followers=tuple(node for node in nodes if node != self._census.leader),
-                suspects=commands.addresses(suspect=True),
-                harmless=commands.addresses(suspect=False),
+                suspects={node: (*suspects[node],) for node in suspects},
+                harmless={node: (*harmless[node] - suspects[node],) for node in harmless},
                 unknown=self._unreadable(counter),
                 move_back=self._move_back(),
             )
 
-        if (window := self._window(counter)) or not is_settled():
-            with self._recorder.waiting("other clients to be accepted", timeout + QUIET):
-                for attempt in attempts(timeout + QUIET, _READING, self._clock, self._stop):
-                    if attempt == 1:
-                        continue
-                    counter.read(nodes)
-                    rejecting = {r.node for r in checked().rejections if not r.address} & {*nodes}
-                    if rejecting and self._clock.monotonic() < since + GRACE:
-                        listed = parallel_dict(self._census.sessions, rejecting)
-                        commands.add(listed, {*before, *self._census.late()})
-                    last, now = self._last_blamed(checked()), self._clock.monotonic()
-                    is_quiet = now >= max(since + window, last + QUIET)
-                    if last >= since + timeout or (is_quiet and is_settled()):
-                        break
+        with self._recorder.waiting("other clients to be accepted", timeout + QUIET):
+            for attempt in attempts(timeout + QUIET, _READING, self._clock, self._stop):
+                if attempt == 1:
+                    continue
+                counter.read(nodes)
+                rejecting = {r.node for r in checked().rejections if not r.address} & {*nodes}
+                if rejecting and self._clock.monotonic() < since + GRACE:
+                    clients = {*before, *self._census.late()}
+                    for node, sessions in parallel_dict(self._census.sessions, rejecting).items():
+                        known = [s for s in sessions if s.address in clients and not s.internal]
+                        suspects[node] |= {s.address for s in known if s.suspect}
+                        harmless[node] |= {s.address for s in known if s.suspect is False}
+                last, now = self._last_blamed(checked()), self._clock.monotonic()
+                is_quiet = now >= max(since + window, last + QUIET)
+                if last >= since + timeout or (is_quiet and is_settled()):
+                    break
         self._recorder.record(checked())
 
-    def _window(self, counter: RejectionCounter) -> float:
-        """Return for how long to count rejections at least. It is 0 if no client can be rejected."""
+    def _window(self) -> float:
+        """Return for how long to count rejections at least.
+
+        A client that has stayed with a follower can read often, but write only every few seconds.
+        """
         leader, recently = self._census.leader, self._clock.monotonic() - GRACE
         followers = [node for node in self._control.cluster.names if leader not in {"", node}]
-        window = BASELINE * counter.has_denied_access_since(self._baseline)
-        of_leader = {c.address: self._found.leader in c.nodes for c in self._found.clients}
-        for address in (*of_leader, *self._census.late()):
-            if self._last_response(address, followers) > recently:
-                has_moved = self._last_response(address, [leader]) > recently
-                # A client that was left behind can read often, but write only every few seconds.
-                is_left_behind = of_leader.get(address, True) and not has_moved
-                window = max(window, GRACE if is_left_behind else BASELINE)
-        return window
+        of_leader = [c.address for c in self._found.clients if self._found.leader in c.nodes]
+        is_left_behind = any(
+            self._last_response(address, followers)
+            > recently
+            >= self._last_response(address, [leader])
+            for address in (*of_leader, *self._census.late())
+        )
+        return GRACE if is_left_behind else BASELINE
 
     def _last_blamed(self, checked: RejectionsChecked) -> float:
         """Return the time of the latest rejection of a client that the user has not accepted."""
@@ -285,48 +258,14 @@ class DrillClients(Participant):
             for client in self._found.clients
         }
 
-    def _opened(self) -> dict[str, int]:
-        """Return the number of connections that each client has opened so far."""
-        activities = self._census.watcher.activities()
-        return {
-            client.address: sum(each.opened for each in activities[client.address].values())
-            for client in self._found.clients
-        }
+    def _opened(self, client: Client) -> int:
+        return sum(a.opened for a in self._census.watcher.activity_of(client.address).values())
 
     def _summary(self, since: float, opened: Mapping[str, int]) -> ClientsFollowed:
-        now, watcher = self._clock.monotonic(), self._census.watcher
-        activities, gaps = watcher.activities(), {}
-        for node, sockets in watcher.nodes.items():
-            latest = self._found.t if sockets.problem else sockets.sampled
-            gaps[node] = (*sockets.gaps, *[(latest, now)] * (latest < now - _REPORTED_AFTER))
-        return ClientsFollowed(
-            spans={
-                client.address: {
-                    node: _merged(activity.spans, longest_usual_pause(client))
-                    for node, activity in activities[client.address].items()
-                }
-                for client in self._found.clients
-            },
-            missed={address: tuple(nodes) for address, nodes in self._missed.items()},
-            gaps={node: periods for node, periods in gaps.items() if periods},
-            connects={
-                address: round((count - opened[address]) / max(now - since, BASELINE), 2)
-                for address, count in self._opened().items()
-                if count > opened[address]
-            },
-            late=len(self._census.late()),
-        )
-
-
-def _merged(spans: Sequence[Span], pause: float) -> tuple[Span, ...]:
-    """Join the spans that are only a usual pause apart. Of very many gaps, keep the longest."""
-    spans = [*spans]
-    gaps = sorted(b.first - a.last for a, b in pairwise(spans))
-    pause = max([pause, *gaps[:-_MOST_SPANS]])
-    merged: list[Span] = []
-    for span in spans:
-        if merged and span.first - merged[-1].last <= pause:
-            merged[-1] = merged[-1]._replace(last=span.last)
-        else:
-            merged.append(span)
-    return tuple(Span(*(round(t, 3) for t in span)) for span in merged)
+        seconds, spans, connects = max(self._clock.monotonic() - since, BASELINE), {}, {}
+        for client in self._found.clients:
+            places = self._census.watcher.activity_of(client.address)
+            spans[client.address] = {place: (*each.spans[-1:],) for place, each in places.items()}
+            connects[client.address] = (self._opened(client) - opened[client.address]) / seconds
+        missed = {address: tuple(nodes) for address, nodes in self._missed.items()}
+        return ClientsFollowed(spans=spans, missed=missed, connects=connects)

@@ -10,7 +10,6 @@ from raftfleet.systems.protocol import AccessError, Rejections
 from raftfleet.util.threads import parallel_map
 lazy from raftfleet.cluster import Cluster
 
-from .domain.rejections import ACCESS
 from .events import Rejection
 from .proxies import Proxy, pooler_errors
 
@@ -90,18 +89,6 @@ class RejectionCounter:
                 key = key_of(entry)
                 counts[key] = counts.get(key, self.totals[key]) + entry.count
         return counts
-
-    @property
-    def has_denied_access(self) -> bool:
-        """Whether any node has counted a denied login or permission."""
-        return any(total and key.kind == ACCESS for key, total in self.totals.items())
-
-    def has_denied_access_since(self, earlier: RejectionCounter) -> bool:
-        """Return whether a count of denials differs from an earlier reading."""
-        return any(
-            key.kind == ACCESS and total and total != earlier.totals[key]
-            for key, total in self.totals.items()
-        )
 
     def rejections(self, baseline: RejectionCounter) -> tuple[Rejection, ...]:
         """Return the counts that have grown. ``baseline`` was read before the fault."""

@@ -5,7 +5,6 @@ from typing import Annotated, Final, TypedDict
 
 from raftfleet.domain.values import Interval
 from raftfleet.judge.analysis.spans import longest_of
-from raftfleet.judge.checks.finding import count_of
 from raftfleet.judge.report.feature_report import FeatureReport
 from raftfleet.judge.report.json_values import From, OptionalText, Seconds, to_json
 from raftfleet.judge.report.marks import Charts, Lane, Mark, in_rows
@@ -16,7 +15,6 @@ lazy from raftfleet.journal import Journal
 lazy from raftfleet.judge.verdict.summary import DrillSummary
 
 from .analysis.connections import ClientFate, Outcome
-from .events import ClientsFollowed
 from .result import ApplicationClients
 lazy from .analysis.writes import ApplicationWrites, Gap
 
@@ -24,7 +22,6 @@ __all__ = ["ClientsReport"]
 
 _LANES: Final = 8
 _DETAILS: Final = 30
-_RESPONSES: Final = "responded"
 _OUTAGE: Final = "outage"
 
 
@@ -61,7 +58,6 @@ class ClientsReport(FeatureReport):
     """Shows what became of each client."""
 
     json_type = _Keys
-    legend = ((_RESPONSES, "responses to a client"),)
 
     def rows(self, drill: DrillSummary) -> Iterator[ResultRow]:
         """Yield the line `clients`. It is routine if nothing was counted or seen."""
@@ -75,8 +71,6 @@ class ClientsReport(FeatureReport):
         parts = [*_groups(result.fates), *[text for text in unseen if text][:1]]
         if writes := _writes(result.writes, has_clients=bool(result.fates)):
             parts.insert(len(parts) if result.lockouts else 0, writes)
-        if late := max(result.late, default=0):
-            parts.append(f"{count_of(late, 'client')} appeared too late to be followed")
         if result.found:
             yield ResultRow(
                 "clients",
@@ -110,30 +104,17 @@ class ClientsReport(FeatureReport):
         return to_json(_Keys, drill.features[ApplicationClients])
 
     def lanes(self, judgement: Judgement, journal: Journal) -> Iterator[Lane]:
-        """Yield the application's outages, and a lane for each failed and for the busiest clients."""
+        """Yield the application's outages, and a lane for each client that stays rejected."""
+        del journal
         result = judgement.features[ApplicationClients]
         if gaps := [gap for writes in result.writes for gap in writes.gaps]:
             yield Lane("Clients", "application", in_rows([*map(_gap_mark, gaps)]))
-        fates = result.fates
-        failed_first = sorted(
-            fates, key=lambda f: f.outcome not in {Outcome.REJECTED, Outcome.PINNED}
-        )
-        labels = {fate.client.address: fate.client.label for fate in failed_first}
-        for address, label in [*labels.items()][:_LANES]:
-            marks = [
-                Mark(
-                    _RESPONSES,
-                    Interval(span.since, span.first),
-                    Interval(span.last, span.last),
-                    text=f"{node} responded to {label}",
-                    label=node,
-                )
-                for followed in journal.of(ClientsFollowed)
-                for node, spans in followed.spans.get(address, {}).items()
-                for span in spans
-            ]
-            marks += (m for fate in fates if fate.client.address == address for m in _marks(fate))
-            yield Lane("Clients", label, in_rows(marks))
+        rejected = [(fate, fate.rejection.last) for fate in result.fates if fate.rejection]
+        for fate, last in rejected[:_LANES]:
+            text = f"{fate.client.label}: {_outcome(fate, in_full=True)}"
+            start, end = Interval(fate.since, fate.since), Interval(last, last)
+            mark = Mark(_OUTAGE, start, end, text, "still rejected")
+            yield Lane("Clients", fate.client.label, in_rows([mark]))
 
     def charts(self, judgement: Judgement, zero: float) -> Charts:
         """Return the application's writes per second."""
@@ -145,13 +126,6 @@ class ClientsReport(FeatureReport):
 def _gap_mark(gap: Gap) -> Mark:
     length = duration_range(gap.length)
     return Mark(_OUTAGE, gap.start, gap.end, f"the application did not write for {length}", length)
-
-
-def _marks(fate: ClientFate) -> Iterator[Mark]:
-    if fate.rejection:
-        text = f"{fate.client.label}: {_outcome(fate, in_full=True)}"
-        start, end = (Interval(t, t) for t in (fate.since, fate.rejection.last))
-        yield Mark(_OUTAGE, start, end, text, "still rejected")
 
 
 def _verdict(result: ApplicationClients) -> Verdict:

@@ -17,7 +17,7 @@ lazy from raftfleet.judge.analysis.drill import DrillFacts
 
 from .analysis.connections import ClientFate, Outcome, fate_of, keeps_connecting
 from .analysis.writes import ApplicationWrites
-from .domain.rejections import ACCESS, QUIET, blamed_clients, is_accepted, is_everywhere
+from .domain.rejections import ACCESS, QUIET, blamed_clients, is_everywhere
 from .domain.writes import longest_usual_pause
 from .events import (
     Client,
@@ -38,8 +38,6 @@ _HINT: Final = (
     "compare it with the outage on the nodes. The difference is spent in the application's timeouts "
     "and retries, or in the health checks of a proxy"
 )
-_AFTER_REJECTION: Final = 2.0
-"""A response within this many seconds of the last counted rejection can still be an error."""
 _KEEPS_TRYING: Final = 3
 """The readings with new rejections that show that a client keeps trying."""
 
@@ -99,7 +97,6 @@ class ApplicationClients(FeatureResult, frozen=True):
         fates: The outcome of each client in each drill, the busiest first.
         unattributed: The repeated rejections that do not prove that a known client is broken.
         unread: For each node whose rejections could not be read, the reason.
-        late: For each drill, the number of addresses that appeared too late to be followed.
     """
 
     found: tuple[ClientsFound, ...] = ()
@@ -107,7 +104,6 @@ class ApplicationClients(FeatureResult, frozen=True):
     lockouts: tuple[Lockout, ...] = ()
     unattributed: tuple[Rejection, ...] = ()
     unread: tuple[tuple[str, str], ...] = ()
-    late: tuple[int, ...] = ()
     writes: tuple[ApplicationWrites, ...] = ()
     silences: tuple[Silence, ...] = ()
 
@@ -119,7 +115,7 @@ class ApplicationClients(FeatureResult, frozen=True):
             return cls()
         result = cls._of_clients(drill, found)
         for counters in drill.of(WriteCounters):
-            if is_accepted(found):
+            if found.is_accepted:
                 writes = ApplicationWrites(unknown="all its clients are in `raft_accepted_clients`")
             else:
                 writes = ApplicationWrites.of(drill, counters)
@@ -133,11 +129,9 @@ class ApplicationClients(FeatureResult, frozen=True):
         checked = next(iter(drill.of(RejectionsChecked)), None)
         if followed is None:
             reason = "the drill ended early"
-            return cls(
-                (found,),
-                tuple(ClientFate(c, Outcome.UNKNOWN, reason=reason) for c in found.clients),
-            )
-        lockouts, unattributed = _attributed(found, followed, checked) if checked else ((), ())
+            unknown = (ClientFate(c, Outcome.UNKNOWN, reason=reason) for c in found.clients)
+            return cls((found,), tuple(unknown))
+        lockouts, unattributed = _attributed(found, checked) if checked else ((), ())
         since = max(drill.start, min((lo for lo, _ in drill.disruptions), default=drill.start))
         rejected = {
             client.address: ClientFate(
@@ -148,7 +142,7 @@ class ApplicationClients(FeatureResult, frozen=True):
         }
         fates = (rejected.get(c.address) or fate_of(c, drill, followed) for c in found.clients)
         unread = checked.unknown.items() if checked else ()
-        return cls((found,), tuple(fates), lockouts, unattributed, tuple(unread), (followed.late,))
+        return cls((found,), tuple(fates), lockouts, unattributed, tuple(unread))
 
     def in_brief(self) -> Self:
         """Return the result without the list of clients of each census, which `fates` repeats."""
@@ -249,7 +243,7 @@ def _silence(drill: DrillFacts, result: ApplicationClients, writes: ApplicationW
 
 
 def _attributed(
-    found: ClientsFound, followed: ClientsFollowed, checked: RejectionsChecked
+    found: ClientsFound, checked: RejectionsChecked
 ) -> tuple[tuple[Lockout, ...], tuple[Rejection, ...]]:
     """Return the lockouts, and the other repeated rejections that began with the fault."""
     lockouts, others = [], []
@@ -261,22 +255,9 @@ def _attributed(
         is_lasting &= rejection.readings >= _KEEPS_TRYING
         if lockout.clients and (is_lasting or lockout.is_accepted):
             lockouts.append(lockout)
-        elif lockout.clients and rejection.readings > 1:
-            if not all(_has_recovered(client, lockout, followed) for client in lockout.clients):
-                others.append(rejection)  # it has given up, or retries rarely
         elif rejection.readings > 1:
             is_demoted = rejection.node == found.leader != checked.leader
             is_demoted &= not is_everywhere(rejection, checked)
-            if rejection.is_new if rejection.kind == ACCESS else is_demoted:
+            if lockout.clients or (rejection.is_new if rejection.kind == ACCESS else is_demoted):
                 others.append(rejection)
     return tuple(lockouts), tuple(others)
-
-
-def _has_recovered(client: Client, lockout: Lockout, followed: ClientsFollowed) -> bool:
-    """Return whether a node that accepts writes responded to a client after its last rejection."""
-    return any(
-        span.last > lockout.rejection.last + _AFTER_REJECTION
-        for node, spans in followed.spans.get(client.address, {}).items()
-        if lockout.checked.leader in {"", node}
-        for span in spans
-    )

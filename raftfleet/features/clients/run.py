@@ -70,8 +70,8 @@ class ClientsRun(FeatureRun):
         self._start_counting(control)
 
     def _start_counting(self, control: Control) -> None:
-        if self._census and not self._counter and (counting := control.system.write_counting):
-            self._counter = WriteCounter(control.cluster, self.run.recorder, counting)
+        if self._census and not self._counter and control.system.counts_writes:
+            self._counter = WriteCounter(control.cluster, self.run.recorder)
             self._counter.start()
 
     def observations(self) -> dict[str, str]:

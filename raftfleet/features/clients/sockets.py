@@ -77,7 +77,6 @@ class NodeSockets:
         problem: Why no sample has arrived, or "" if one has.
         settled: Whether the first sample has arrived, or the first attempt has failed.
         began: The time of the first sample.
-        gaps: The periods between two samples in which the host was not observed.
     """
 
     def __init__(self, node: str, locate: Callable[[str, int], str], suffix: str = "") -> None:
@@ -88,7 +87,6 @@ class NodeSockets:
         self.problem = "its host did not report its connections in time"
         self.settled = self.listens = False
         self.began = self.sampled = math.inf
-        self.gaps: list[tuple[float, float]] = []
         self._offset = math.inf
 
     def receive(self, line: bytes, received: float) -> None:
@@ -111,11 +109,8 @@ class NodeSockets:
         self.settled = True
 
     def _add(self, sample: _Sample, received: float) -> None:
-        is_first = self._offset == math.inf
         self._offset = min(self._offset, received - sample.now)  # from the least delayed line
-        now, previous = sample.now + self._offset, self.sampled
-        if is_first and previous < now:
-            self.gaps.append((previous, now))
+        self.sampled = sample.now + self._offset
         self.addresses = sample.addresses or self.addresses
         for peer, (connections, requests, responded, opened) in sample.peers.items():
             address, *target = peer.split(" ")
@@ -132,7 +127,7 @@ class NodeSockets:
                     activity.spans[-1] = activity.spans[-1]._replace(last=t)
                 else:
                     activity.spans.append(Span(min(t, sample.since + self._offset), t, t))
-        self.began, self.sampled = min(self.began, now), now
+        self.began = min(self.began, self.sampled)
         self.listens |= sample.listens
         self.problem, self.settled = "", True
 

@@ -11,7 +11,7 @@ from raftfleet.cluster.hosts.host_shell import plain
 from raftfleet.domain.cluster.cluster_state import ProcessState
 from raftfleet.domain.values import Interval
 from raftfleet.errors import AuthenticationError, RaftfleetError
-from raftfleet.systems.protocol import AccessError, CounterName, WriteCounting
+from raftfleet.systems.protocol import AccessError, CounterName
 from raftfleet.util.background import Background
 lazy from raftfleet.cluster import Cluster
 lazy from raftfleet.journal import Recorder
@@ -43,11 +43,9 @@ class WriteCounter:
         unread: For each node whose latest reading failed, the reason.
     """
 
-    def __init__(self, cluster: Cluster, recorder: Recorder, counting: WriteCounting) -> None:
+    def __init__(self, cluster: Cluster, recorder: Recorder) -> None:
         self._cluster, self._recorder, self._clock = cluster, recorder, cluster.clock
-        self.counters = WriteCounters(
-            delay=counting.delay, own={**counting.own}, forwarded=counting.forwarded
-        )
+        self.counters = WriteCounters(own=dict.fromkeys(cluster.system.shared_counters, (1, 1)))
         self._background = Background("write counters", cluster.clock)
         self._lock = threading.Lock()
         self._latest: dict[str, tuple[Interval, _Values]] = {}
@@ -84,7 +82,7 @@ class WriteCounter:
     def counts(self, since: float = 0.0) -> Counts:
         """Return the readings whose writes all came after ``since``."""
         with self._lock:
-            readings = [r for r in self._readings if r.before.lo - self.counters.delay >= since]
+            readings = [r for r in self._readings if r.before.lo >= since]
         return Counts(self.counters, readings, [w for w in self._own.copy() if w.ended >= since])
 
     def _note(self, event: Event) -> None:

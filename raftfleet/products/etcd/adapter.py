@@ -23,7 +23,6 @@ from raftfleet.systems.protocol import (
     Problem,
     StoreDigest,
     System,
-    WriteCounting,
     WriteOutcome,
 )
 from raftfleet.transport.protocol import Command
@@ -72,7 +71,7 @@ class Etcd(System):
     inapplicable = ("listing", "peers")
     audit_readers = AUDIT_READERS
     audit_requests = AUDIT_REQUESTS
-    write_counting = WriteCounting()
+    counts_writes = True
 
     def __init__(self) -> None:
         self._views: dict[Access, NodeView] = {}

@@ -208,7 +208,7 @@ clients:
       counter: SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_replicated', 'wsrep_local_cert_failures');
     counts: >-
       {'': fields.wsrep_replicated | int - fields.wsrep_local_cert_failures | int} if fields.wsrep_cluster_status == 'Primary' else {}
-    own: {"": 1}
+    own: [""]
   sessions:
     ask: {sql: "SELECT host, user FROM information_schema.processlist WHERE command != 'Connect';"}
     line: '^(?P<address>[\da-f:.]+):\d+\t(?P<login>.*)$'

@@ -20,7 +20,6 @@ from raftfleet.systems.protocol import (
     Node,
     System,
     UnsentError,
-    WriteCounting,
 )
 lazy from raftfleet.domain.tuning import Setting
 
@@ -66,7 +65,7 @@ class Kafka(System):
     variable_defaults = DEFAULTS
     secret_variables = ("kafka_password",)
     stop_needs_quorum = True
-    write_counting = WriteCounting()
+    counts_writes = True
     port_variables = ("kafka_client_port", "kafka_controller_port")
     timing_variables = tuple(TIMEOUTS.values())
     access_hint = (

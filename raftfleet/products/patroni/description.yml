@@ -382,7 +382,7 @@ clients:
     ask:
       counter: {file: scripts/count_commits.psql}
     counts: "{'': answer[2:]} if answer is match('f [0-9]+$') else {} if answer is match('t [0-9]+$') else none"
-    own: {"": 1}
+    own: [""]
   sessions:
     ask:
       sql: >-

@@ -357,7 +357,7 @@ clients:
       | rejectattr(0, 'search', '(?i)^b[lrz]|^reset$|time$|_ro$|[|]')
       | selectattr(0, 'search', '(?i)set|add|del|incr|decr|push|pop|rem|trim|append|insert|merge|move|store|expire|persist|rename|copy'
       ~ '|unlink|flush|swap|migrate|claim|ack$|getex|^bit(op|field)|multby|toggle|clear|forget'))
-    own: {set: 1}
+    own: [set]
   sessions:                         # the flags S and M mark a replica and a master
     ask: {redis_long: "CLIENT LIST\r\nINFO commandstats\r\nPING"}
     line: >-

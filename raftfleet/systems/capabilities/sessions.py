@@ -8,26 +8,10 @@ lazy from raftfleet.domain.values import Port
 
 lazy from .access import Access, Node
 
-__all__ = ["ClientSession", "CounterName", "Rejections", "SessionCapability", "WriteCounting"]
+__all__ = ["ClientSession", "CounterName", "Rejections", "SessionCapability"]
 
 type CounterName = str | tuple[str, int]
 """The name of an object, such as a database or a queue, or a topic's name with a partition's number."""
-
-
-@dataclass(frozen=True, slots=True)
-class WriteCounting:
-    """How to interpret the counters of `counted_writes`.
-
-    Attributes:
-        delay: The seconds that a write can take to appear in its counter.
-        own: The counters that include raftfleet's own writes, which drills subtract. Each has the
-            least and the most that one such write adds.
-        forwarded: Whether a node also counts the writes that raftfleet sent to other nodes.
-    """
-
-    delay: float = 0.0
-    own: Mapping[str, tuple[int, int]] = frozendict()
-    forwarded: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,8 +55,10 @@ class SessionCapability(Protocol):
     Without them, a drill still sees the applications' connections in the hosts' socket tables.
     """
 
-    write_counting: WriteCounting | None = None
-    """How to interpret `counted_writes`, or None if the product does not count its writes."""
+    counts_writes: bool = False
+    """Whether `counted_writes` is implemented."""
+    shared_counters: tuple[str, ...] = ()
+    """The counters to which each of raftfleet's own writes to a node adds 1. Drills subtract those."""
     rejection_kinds: tuple[str, ...] = ()
     """The values of `Rejections.kind` that `counted_rejections` and `logged_rejections` can return."""
     logs_rejections: bool = False
@@ -93,7 +79,7 @@ class SessionCapability(Protocol):
     def counted_writes(self, at: Access, *, timeout: float) -> Mapping[CounterName, int]:
         """Return counters that grow with each write that this node accepts from an application.
 
-        Only one node at a time reports a write. A node that accepts no writes, such as a replica,
+        Only one node reports a write, and without delay. A node that accepts no writes, such as a replica,
         returns no counters. Drills call this four times a second, so it has to be cheap, and must
         read no data. Raises `AccessError`.
         """

@@ -27,7 +27,6 @@ from raftfleet.systems.protocol import (
     Rejections,
     SeenStatus,
     System,
-    WriteCounting,
     WriteOutcome,
 )
 from raftfleet.systems.queries import Response, TcpQuery
@@ -106,9 +105,7 @@ class Described(System):
         self.recovery_helpers = description.progress.helpers
         self.stores_log_ahead = description.progress.stores_log_ahead
         counted = description.clients.writes
-        self.write_counting = (
-            WriteCounting(counted.delay, counted.own, counted.forwarded) if counted else None
-        )
+        self.counts_writes, self.shared_counters = bool(counted), counted.own if counted else ()
         self.rejection_kinds = rejection_kinds(description.clients)
         self.logs_rejections = any(description.clients.logged.as_dict().values())
         self.uses_watchdog = bool(description.watchdog)

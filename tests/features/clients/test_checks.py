@@ -36,7 +36,6 @@ def drill(
     *clients: Client,
     rejections: tuple[dict[str, Any], ...] = (),
     checked: dict[str, Any] | None = None,
-    gaps: dict[str, tuple[float, float]] | None = None,
     missed: bool = False,
     **found: Any,
 ) -> Journal:
@@ -72,7 +71,6 @@ def drill(
             t=zero + 80.2,
             spans={each.address: periods for each in clients},
             missed={APP: ("n1",)} if missed else {},
-            gaps={node: ((zero + lo, zero + hi),) for node, (lo, hi) in (gaps or {}).items()},
         )
     )
     return story.end().journal()
@@ -214,7 +212,6 @@ def test_a_client_that_returns_only_with_its_node_is_a_warning() -> None:
 
 
 def test_what_was_not_seen_is_unknown() -> None:
-    assert row(drill({"n1": [(-3, 0)]}, gaps={"n2": (0, 80)})) == f"{APP} not followed"
     assert "the clients of n3 are unknown" in row(drill(FOLLOWS, unknown={"n3": "no python3"}))
 
 
@@ -226,8 +223,8 @@ def test_the_lane_of_a_rejected_client_shows_how_long_it_was_rejected() -> None:
 
 
 def test_many_clients_take_one_short_line_and_few_lanes() -> None:
-    journal = drill(FOLLOWS, *(client(f"192.0.2.{number}") for number in range(1, 201)))
-    assert row(journal) == f"{APP} connected (and 199 more)"
-    lanes = [*ClientsReport().lanes(judge(journal), journal)]
-    assert len(lanes) == 8
-    assert [mark.label for mark in lanes[0].marks] == ["n1", "n2"]
+    clients = [client(f"192.0.2.{number}") for number in range(1, 201)]
+    assert row(drill(FOLLOWS, *clients)) == f"{APP} connected (and 199 more)"
+    requests = {each.address: {"n1": 300} for each in clients}
+    journal = drill(STAYS, *clients, rejections=({},), checked={"requests": requests})
+    assert len([*ClientsReport().lanes(judge(journal), journal)]) == 8

@@ -7,7 +7,6 @@ import pytest
 
 from raftfleet.errors import AuthenticationError
 from raftfleet.features.clients.write_counter import WriteCounter
-from raftfleet.systems.protocol import WriteCounting
 
 DENIAL = AuthenticationError("rabbit@n1 rejected the connection")
 
@@ -17,10 +16,10 @@ DENIAL = AuthenticationError("rabbit@n1 rejected the connection")
     [([DENIAL, {}, {}], [], ["n1"]), ([{}, DENIAL, {}], [0.25, 2, 0.25], [])],
 )
 def test_a_denial_ends_the_polling_only_before_the_first_reading(responses, pauses, unread) -> None:
-    cluster, slept = Mock(), []
+    cluster, slept = Mock(**{"system.shared_counters": ()}), []
     cluster.clock.monotonic.return_value = 1.0
     cluster.system.counted_writes.side_effect = responses
-    counter = WriteCounter(cluster, Mock(), WriteCounting())
+    counter = WriteCounter(cluster, Mock())
 
     def sleep(seconds: float) -> None:
         slept.append(seconds)

@@ -32,7 +32,7 @@ from raftfleet.judge.report.table_cells import result_cells
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import Severity, judge
 from raftfleet.judge.verdict.certain import is_unproven
-from raftfleet.systems.protocol import ClientSession, Rejections, WriteCounting
+from raftfleet.systems.protocol import ClientSession, Rejections
 from raftfleet.testing.journal import Story
 from raftfleet.transport import Exited
 lazy from raftfleet.features.clients.proxies import Proxy
@@ -82,6 +82,7 @@ class World:
             switchover=SimpleNamespace(takes_candidate=True),
             rejection_kinds=("read_only", "access") if proxies else ("read_only",),
             logs_rejections=False,
+            shared_counters=(),
             client_ports=lambda _: [7000],
             votes=lambda _: SimpleNamespace(hosts=(SENTINEL,)),
             sessions=self._sessions,
@@ -121,7 +122,7 @@ class World:
         for sockets in self.watcher.nodes.values():
             host = {"addresses": [NODE_HOST], "login_from": CONTROLLER}
             sockets.receive(b"host " + json.dumps(host).encode(), self.story.now)
-        self.counter = WriteCounter(cluster, recorder, WriteCounting())
+        self.counter = WriteCounter(cluster, recorder)
         application = Application(self.counter, control, stop)
         self.participant = DrillClients(census, application, control, drill, stop)
         self.waited = 0.0
@@ -298,7 +299,7 @@ def halts_the_run(world: World, monkeypatch: pytest.MonkeyPatch) -> bool:
     monkeypatch.setattr(run_module, "DrillClients", lambda *_, is_halted: is_halted)
     monkeypatch.setattr(run_module.ClientsRun, "_settings", Settings())
     run = run_module.ClientsRun(Mock(recorder=world.story.recorder, is_unproven=is_unproven))
-    control, refusals = Mock(**{"system.write_counting": None}), set()
+    control, refusals = Mock(**{"system.counts_writes": False}), set()
     for _ in range(2):
         with run.watching(control):
             world.story.drill("terms-monotonic")
@@ -487,7 +488,7 @@ def test_a_writer_that_moves_before_the_recovery_timeout_passes(world: World) ->
     moves_at = world.story.now + 125
     world.writers[APP] = lambda: ["n1" if world.story.now < moves_at else "n2"]
     drill = world.crash()
-    assert (outcomes(drill), severities(drill)) == ({"app1": "connected"}, [Severity.WARNING])
+    assert (outcomes(drill), {*severities(drill)}) == ({"app1": "connected"}, {Severity.WARNING})
     assert drill.features[ApplicationClients].outage.lo > 70
 
 

@@ -14,14 +14,14 @@ from raftfleet.journal.events import SharedKeyUsed
 SECONDS = 30
 
 
-def simulated(seed: int, application: list[float], *, forwarded: bool) -> Counts:
+def simulated(seed: int, application: list[float]) -> Counts:
     """Read one counter four times a second, beside 30 own writes a second, of which some time out."""
     rng, own, applied = random.Random(seed), [], [*application]
     for slot in range(30 * SECONDS):
         sent, took, is_lost = slot / 30, rng.uniform(0.002, 0.03), rng.random() < 0.01
         node = rng.choice(["n1", "n2"])
         own.append(OwnWrite(sent, sent + took, not is_lost, node))
-        if (forwarded or node == "n1") and not (is_lost and rng.random() < 0.5):
+        if node == "n1" and not (is_lost and rng.random() < 0.5):
             applied.append(sent + took * rng.random())
     applied.sort()
     times = [Interval(t / 4, t / 4 + rng.uniform(0.001, 0.02)) for t in range(4 * SECONDS)]
@@ -30,21 +30,19 @@ def simulated(seed: int, application: list[float], *, forwarded: bool) -> Counts
         WritesCounted(node="n1", before=before, after=after, counts={"set": later - earlier})
         for (before, earlier), (after, later) in pairwise(values)
     ]
-    return Counts(WriteCounters(own={"set": (1, 1)}, forwarded=forwarded), readings, own)
+    return Counts(WriteCounters(own={"set": (1, 1)}), readings, own)
 
 
-@pytest.mark.parametrize("forwarded", [False, True])
 @pytest.mark.parametrize("seed", range(5))
-def test_each_period_holds_a_write_and_the_gap_is_narrow(seed: int, forwarded) -> None:
+def test_each_period_holds_a_write_and_the_gap_is_narrow(seed: int) -> None:
     application = [t / 5 + 0.01 for t in range(5 * SECONDS) if not 50 <= t < 100]
-    written = simulated(seed, application, forwarded=forwarded).written("set")
+    written = simulated(seed, application).written("set")
     assert all(any(period.lo <= t <= period.hi for t in application) for period in written)
     assert 10.2 <= max(later.hi - earlier.lo for earlier, later in pairwise(written)) < 13
 
 
-@pytest.mark.parametrize("forwarded", [False, True])
-def test_own_writes_alone_are_no_application(forwarded) -> None:
-    assert simulated(0, [], forwarded=forwarded).written("set") == []
+def test_own_writes_alone_are_no_application() -> None:
+    assert simulated(0, []).written("set") == []
 
 
 @pytest.mark.parametrize(("outcome", "most"), [("ok", 0), ("unknown", 1)])

@@ -116,7 +116,7 @@ def sample(now: float, responded: float | None) -> bytes:
     )
 
 
-def test_delayed_samples_keep_the_times_of_their_host_and_a_reboot_leaves_a_gap() -> None:
+def test_delayed_samples_keep_the_times_of_their_host_across_a_reboot() -> None:
     sockets = watcher().nodes["n1"]
     sockets.receive(sample(10, 10), 110)
     sockets.receive(sample(10.25, 10.25), 115)
@@ -129,7 +129,6 @@ def test_delayed_samples_keep_the_times_of_their_host_and_a_reboot_leaves_a_gap(
         (112, 112.5, 112.5),
         (139, 140, 140),
     ]
-    assert sockets.gaps == [(113, 140)]
 
 
 def test_the_first_problem_of_a_host_is_kept() -> None:

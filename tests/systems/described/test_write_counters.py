@@ -3,7 +3,7 @@
 import pytest
 
 from raftfleet.errors import SourceError
-from raftfleet.systems.protocol import AccessError, WriteCounting
+from raftfleet.systems.protocol import AccessError
 from tests.systems.described.examples import STORE, described, node, saying
 lazy from raftfleet.systems.described import Described
 
@@ -17,27 +17,14 @@ def counted(response: str) -> object:
 
 
 def test_the_keys_state_how_to_interpret_the_counters() -> None:
-    assert described().write_counting is None
-    assert counting().write_counting == WriteCounting(0.0, {}, forwarded=False)
-    system = counting("delay: 1, own: {set: 2, put: [1, 3]}, forwarded: true")
-    assert system.write_counting == WriteCounting(1.0, {"set": (2, 2), "put": (1, 3)}, True)
+    assert not described().counts_writes
+    assert (counting().counts_writes, counting().shared_counters) == (True, ())
+    assert counting("own: [set, '']").shared_counters == ("set", "")
 
 
-@pytest.mark.parametrize(
-    "entry",
-    [
-        "delay: soon",
-        "delay: -1",
-        "own: 1",
-        "own: {set: once}",
-        "own: {set: -1}",
-        "own: {set: [1, 2, 3]}",
-        "own: {set: [3, 1]}",
-    ],
-)
-def test_an_invalid_value_is_refused(entry: str) -> None:
-    with pytest.raises(SourceError, match=rf"clients\.writes\.{entry.partition(':')[0]}"):
-        counting(entry)
+def test_the_shared_counters_are_a_list_of_names() -> None:
+    with pytest.raises(SourceError, match=r"clients\.writes\.own"):
+        counting("own: {set: 1}")
 
 
 def test_a_node_returns_its_counters_or_none() -> None:

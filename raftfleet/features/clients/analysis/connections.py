@@ -4,7 +4,6 @@ import enum
 from typing import Final
 
 from raftfleet.features.clients.domain.writes import longest_usual_pause
-from raftfleet.judge.analysis.spans import without
 from raftfleet.util.record import Record
 lazy from raftfleet.features.clients.events import Client, ClientsFollowed, Rejection
 lazy from raftfleet.judge.analysis.drill import DrillFacts
@@ -57,11 +56,6 @@ def fate_of(client: Client, drill: DrillFacts, followed: ClientsFollowed) -> Cli
     if followed.t - last <= longest_usual_pause(client):
         is_pinned = [*responses] == [node] and node in followed.missed.get(client.address, ())
         return ClientFate(client, Outcome.PINNED if is_pinned else Outcome.CONNECTED, node)
-    for name, gaps in followed.gaps.items():
-        down = [(a.lo, a.hi) for a in drill.absences if a.node == name and not a.isolated]
-        if any(hi > last for _, hi in without(gaps, down)):
-            reason = "the connections of a node were not observed"
-            return ClientFate(client, Outcome.UNKNOWN, reason=reason)
     has_outlasted = all(last > hi for _, hi in drill.disruptions)
     return ClientFate(client, Outcome.CONNECTED if has_outlasted else Outcome.NOT_SEEN, node)
 

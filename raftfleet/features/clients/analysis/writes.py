@@ -100,14 +100,10 @@ class ApplicationWrites(Record, frozen=True):
         waited, rates = awaited.t - awaited.since, tuple(_rates(drill, counts, awaited))
         return cls(objects, has_written=True, unread=unread, waited=waited, rates=rates)
 
-    def having(self, state: State) -> list[ObjectWrites]:
-        """Return the objects that are in this state at the end."""
-        return [each for each in self.objects if each.state is state]
-
     @property
     def is_silent(self) -> bool:
         """Whether the application wrote steadily before the fault, and does not write at the end."""
-        return bool(self.objects) and len(self.having(State.SILENT)) == len(self.objects)
+        return {each.state for each in self.objects} == {State.SILENT}
 
     @property
     def gaps(self) -> list[Gap]:
@@ -143,7 +139,7 @@ def _rates(
     began, ended = min(r.before.hi for r in readings), max(r.after.hi for r in readings)
     writes = defaultdict[int, float](float)
     for period in counts.written(ALL):
-        lo, hi = period.lo + counts.counters.delay - began, period.hi - began
+        lo, hi = period.lo - began, period.hi - began
         for second in range(int(lo), math.ceil(hi)) if hi - lo <= _LONGEST_AVERAGE else ():
             writes[second] += period.writes * (min(hi, second + 1) - max(lo, second)) / (hi - lo)
     possible, handovers = _possible_writes(drill, ALL, counts)
@@ -163,7 +159,10 @@ def _object_writes(
     """Return the result for one object, or None if its writes had paused before the first fault."""
     faults = (lo for lo, _ in drill.disruptions)
     first_fault = max(counts.counters.t, min(faults, default=awaited.since))
-    final = counts.since(awaited.since).written(pace.name)
+    readings = (
+        reading for reading in drill.of(WritesCounted) if reading.before.lo >= awaited.since
+    )
+    final = Counts(counts.counters, readings).written(pace.name)  # raftfleet no longer wrote then
     state, rate = state_of(pace, final, awaited.t)
     possible, handovers = _possible_writes(drill, pace.name, counts)
     slack = max(longest_usual_pause(pace), STEADY_SECONDS)
@@ -216,7 +215,7 @@ def _possible_writes(
                 silent.update(range(first, last + 1) if most <= 0 else ())
         for index, reading in enumerate(readings):
             is_gained, is_lost = is_among(name, reading.gained), is_among(name, reading.lost)
-            period = reading.before.lo - counts.counters.delay, reading.after.hi
+            period = reading.before.lo, reading.after.hi
             if index not in silent:
                 possible += without([period], stopped)
             elif is_gained or is_lost:

@@ -13,15 +13,7 @@ lazy from raftfleet.features.clients.events import (
     RejectionsChecked,
 )
 
-__all__ = [
-    "ACCESS",
-    "LOCAL",
-    "QUIET",
-    "READ_ONLY",
-    "blamed_clients",
-    "is_accepted",
-    "is_everywhere",
-]
+__all__ = ["ACCESS", "LOCAL", "QUIET", "READ_ONLY", "blamed_clients", "is_everywhere"]
 
 READ_ONLY: Final = "read_only"
 ACCESS: Final = "access"
@@ -36,34 +28,49 @@ _SEGMENTS_PER_LOGIN: Final = 10
 """The data segments that a client sends at most for one denied login, including a TLS handshake."""
 
 
-def is_accepted(found: ClientsFound) -> bool:
-    """Return whether clients were active before the fault, and the user has accepted all of them."""
-    active = [client for client in found.clients if client.pause]
-    return bool(active) and all(client.accepted for client in active)
-
-
 def blamed_clients(
     rejection: Rejection, found: ClientsFound, checked: RejectionsChecked
 ) -> list[Client]:
     """Return the clients that worked before the fault, and of which one or more is now rejected."""
     if rejection.address:
-        named = (client for client in found.clients if client.address == rejection.address)
-        return [client for client in named if _is_locked_out(client, rejection, checked)]
-    if is_everywhere(rejection, checked):
+        clients = [client for client in found.clients if client.address == rejection.address]
+    elif is_everywhere(rejection, checked):
         return []
-    present = [c for c in found.clients if checked.requests.get(c.address, {}).get(rejection.node)]
-    if rejection.kind == READ_ONLY:
-        candidates = _possible_writers(present, rejection.node, checked)
-        if any(_tries_each_node(client, rejection, checked) for client in candidates):
-            return []
-        return [c for c in candidates if _stays_on_follower(c, rejection.node, found, checked)]
-    return [
-        client
-        for client in present
-        if rejection.is_new
-        and rejection.node not in client.nodes
-        and _is_mostly_rejected(client, rejection, checked)
-    ]
+    else:
+        clients = [
+            c for c in found.clients if rejection.node in checked.requests.get(c.address, ())
+        ]
+        if rejection.kind == READ_ONLY:
+            clients = _possible_writers(clients, rejection.node, checked)
+            if any(_tries_each_node(client, rejection, checked) for client in clients):
+                return []
+    return [client for client in clients if _is_blamed(client, rejection, found, checked)]
+
+
+def _is_blamed(
+    client: Client, rejection: Rejection, found: ClientsFound, checked: RejectionsChecked
+) -> bool:
+    """Apply the rule for the kind of rejection, and for whether the product names the client."""
+    node, requests = rejection.node, checked.requests.get(client.address, {})
+    here = requests.get(node, 0)
+    avoids_leader = 2 * requests.get(checked.leader, 0) < here
+    is_new_node = rejection.is_new and node not in client.nodes
+    is_needed = checked.leader in {"", node}
+    accepting = {name for name, logins in client.logins.items() if rejection.login in logins}
+    match rejection:
+        case Rejection(kind="read_only", address=""):
+            # Another follower that it used can have rejected it before the fault.
+            has_worked = {found.leader, node}.intersection(client.nodes) == {found.leader}
+            return has_worked and avoids_leader and not is_needed
+        case Rejection(kind="read_only"):
+            return rejection.is_new and avoids_leader
+        case Rejection(address=""):
+            is_all_denied = rejection.count * _SEGMENTS_PER_LOGIN >= here
+            return is_new_node and is_all_denied and 2 * here > sum(requests.values())
+        case _ if rejection.login and client.logins:
+            return is_needed and bool(accepting) and node not in accepting
+        case _:
+            return is_needed and is_new_node
 
 
 def is_everywhere(rejection: Rejection, checked: RejectionsChecked) -> bool:
@@ -95,36 +102,3 @@ def _tries_each_node(client: Client, rejection: Rejection, checked: RejectionsCh
     on_both = min(requests.get(checked.leader, 0), requests[rejection.node])
     is_plausible = checked.leader not in client.nodes or len(checked.followers) == 1
     return is_plausible and 2 * on_both > rejection.count
-
-
-def _stays_on_follower(
-    client: Client, node: str, found: ClientsFound, checked: RejectionsChecked
-) -> bool:
-    """Return whether a client of the former leader now mostly uses the follower ``node``."""
-    if checked.leader in {"", node} or found.leader not in client.nodes:
-        return False
-    if node != found.leader and node in client.nodes:
-        return False  # that follower can have rejected it before the fault
-    requests = checked.requests[client.address]
-    return 2 * requests.get(checked.leader, 0) < requests[node]
-
-
-def _is_mostly_rejected(client: Client, rejection: Rejection, checked: RejectionsChecked) -> bool:
-    total = sum(checked.requests[client.address].values())
-    here = checked.requests[client.address][rejection.node]
-    return 2 * here > total and rejection.count * _SEGMENTS_PER_LOGIN >= here
-
-
-def _is_locked_out(client: Client, rejection: Rejection, checked: RejectionsChecked) -> bool:
-    """Return whether a node that a client needs rejects the login that other nodes had accepted."""
-    if checked.leader and (rejection.node == checked.leader) != (rejection.kind == ACCESS):
-        return False
-    accepting = {node for node, logins in client.logins.items() if rejection.login in logins}
-    if rejection.kind == READ_ONLY:
-        requests = checked.requests.get(client.address, {})
-        return rejection.is_new and 2 * requests.get(checked.leader, 0) < requests.get(
-            rejection.node, 0
-        )
-    if rejection.login and client.logins:
-        return bool(accepting) and rejection.node not in accepting
-    return rejection.is_new and rejection.node not in client.nodes

@@ -5,7 +5,7 @@ import math
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from itertools import accumulate, chain, pairwise
+from itertools import accumulate, pairwise
 from typing import Final, NamedTuple
 
 from raftfleet.journal.events import Event, SharedKeyUsed, SharedLockUsed, WriteEnded
@@ -130,8 +130,8 @@ class Counts:
             self.by_node[reading.node].append(reading)
         self._own: dict[str, tuple[_Tally, _Tally]] = {}
         for node in self.by_node if own else ():
-            possible = [w for w in own if counters.forwarded or w.node in {"", node}]
-            certain = [w for w in possible if w.is_acknowledged and (counters.forwarded or w.node)]
+            possible = [w for w in own if w.node in {"", node}]
+            certain = [w for w in possible if w.is_acknowledged and w.node]
             self._own[node] = _Tally(certain), _Tally(possible)
 
     def merged(
@@ -140,7 +140,7 @@ class Counts:
         """Yield (first, least, most): the application's writes in ever more readings up to ``last``."""
         shared = self.counters.own
         factors = [shared[each] for each in shared if name in {ALL, each}]
-        end, increase, delay = readings[last], 0, self.counters.delay
+        end, increase = readings[last], 0
         own = self._own.get(end.node) if factors else None
         for first in range(last, max(-1, last - (_MOST_MERGED if own else 1)), -1):
             start = readings[first]
@@ -148,8 +148,8 @@ class Counts:
             if own is None:
                 yield first, increase, increase
                 return
-            within = -own[0].in_flight(started_by=start.before.hi, ended_by=end.after.lo - delay)
-            around = own[1].in_flight(started_by=end.after.hi, ended_by=start.before.lo - delay)
+            within = -own[0].in_flight(started_by=start.before.hi, ended_by=end.after.lo)
+            around = own[1].in_flight(started_by=end.after.hi, ended_by=start.before.lo)
             least = increase - around * sum(most for _, most in factors)
             yield first, least, increase - max(0, within) * sum(fewest for fewest, _ in factors)
             if is_among(name, (*start.gained, *start.lost)):
@@ -163,19 +163,12 @@ class Counts:
             for last, reading in enumerate(readings):
                 for first, least, most in self.merged(name, readings, last):
                     if first > covered and least > 0 and not reading.is_deposed:
-                        lo = readings[first].before.lo - self.counters.delay
+                        lo = readings[first].before.lo
                         periods.append(Written(lo, reading.after.hi, (least + most) // 2))
                         covered = last
                     if first <= covered:
                         break
         return sorted(periods, key=lambda period: period.hi)
-
-    def since(self, t: float) -> Counts:
-        """Return the readings whose writes all came after ``t``, when raftfleet no longer wrote."""
-        readings = chain(*self.by_node.values())
-        return Counts(
-            self.counters, (r for r in readings if r.before.lo - self.counters.delay >= t)
-        )
 
     def paces(self, now: float) -> list[Pace]:
         """Return the busiest objects with steady writes until ``now``, or else their sum if it is steady."""

@@ -1,8 +1,5 @@
 """The keys of a description's section about the user's own applications."""
 
-import msgspec
-
-from raftfleet.inventory.marked import plain
 from raftfleet.systems.described.keys import (
     Keys,
     expression,
@@ -12,8 +9,8 @@ from raftfleet.systems.described.keys import (
     optional,
     parsed_key,
     patterns,
+    plain_texts,
     result,
-    switch,
     template,
 )
 from raftfleet.systems.described.queries import query
@@ -78,43 +75,16 @@ class _Logged(Keys, heading="`clients.logged`"):
 class _Writes(Keys, heading="`clients.writes`"):
     """How to read a node's counters of accepted writes, from which drills measure the application's outage.
 
-    Drills send the query to every node four times a second, so it has to be cheap. Only one node at a
-    time is allowed to report a write, so a replica returns no counters.
+    Drills send the query to every node four times a second, so it has to be cheap. A write has to
+    appear without delay, and on only one node, so a replica returns no counters.
     """
 
     ask = key(query, required=True)
     """The query."""
     counts = key(result, required=True)
     """An expression for a mapping from the name of an object, such as a database or a queue, to a number that grows with each write to it. It leaves out the product's own writes. It is none if the node has no such counters."""
-
-    @parsed_key()
-    def delay(self) -> float:
-        """The seconds that a write can take to appear in its counter. The default is 0."""
-        if (delay := self._converted("delay", float, "`delay: 1`") or 0.0) < 0:
-            raise self.section.error("delay", "is negative")
-        return delay
-
-    @parsed_key()
-    def own(self) -> dict[str, tuple[int, int]]:
-        """The counters that include raftfleet's own writes, which drills then subtract. Each name maps to what one write adds, as a number or as a list of the least and the most."""
-        factors = self._converted("own", dict[str, int | tuple[int, int]], "`own: {set: 1}`") or {}
-        ranges = {name: (f, f) if isinstance(f, int) else f for name, f in factors.items()}
-        if not all(0 <= least <= most for least, most in ranges.values()):
-            raise self.section.error("own", "has a negative number or a descending range")
-        return ranges
-
-    forwarded = key(switch)
-    """Whether the counters in `own` also include the writes that raftfleet sent to other nodes."""
-
-    def _converted[T](self, name: str, kind: type[T], example: str) -> T | None:
-        try:
-            return (
-                msgspec.convert(plain(self.section.given[name]), kind)
-                if name in self.section
-                else None
-            )
-        except msgspec.ValidationError as error:
-            raise self.section.error(name, f"is invalid: {error}", f"write {example}") from None
+    own = key(plain_texts)
+    """The names of the counters to which each of raftfleet's own writes to the node adds 1. Drills subtract those writes."""
 
 
 class ClientsSection(Keys, heading="`clients`"):
