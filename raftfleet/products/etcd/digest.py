@@ -12,20 +12,12 @@ import msgspec
 from raftfleet.systems.protocol import Access, AccessError, StoreDigest
 from raftfleet.util.clock import time_left
 
-from .gateway import call, read_peer_port
+from .gateway import Status, call, read_peer_port
 from .login import post
 
 __all__ = ["read_digest", "read_file_size", "read_revision", "read_size"]
 
 _OK = 200
-
-
-class _Header(msgspec.Struct, frozen=True):
-    revision: int
-
-
-class _Status(msgspec.Struct, frozen=True):
-    header: _Header
 
 
 class _Sizes(msgspec.Struct, frozen=True, rename="camel"):
@@ -40,7 +32,7 @@ class _Hash(msgspec.Struct, frozen=True):
 
 def read_revision(at: Access, *, timeout: float) -> int:
     """Return the latest revision that this node has applied."""
-    return call(at, "maintenance/status", {}, _Status, timeout=timeout).header.revision
+    return call(at, "maintenance/status", {}, Status, timeout=timeout).header.revision
 
 
 def read_size(at: Access, *, timeout: float) -> int:

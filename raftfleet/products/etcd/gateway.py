@@ -17,7 +17,7 @@ from raftfleet.util.reasons import Cause, Reason
 
 from .login import USER, post
 
-__all__ = ["GatewayError", "call", "read_peer_port"]
+__all__ = ["GatewayError", "Header", "Status", "call", "read_peer_port"]
 
 
 _OK = 200
@@ -34,6 +34,20 @@ class GatewayError(AccessError):
     def __init__(self, message: str) -> None:
         super().__init__(message)
         self.message = message
+
+
+class Header(msgspec.Struct, frozen=True):
+    """The responding member, and the revision of its store."""
+
+    member_id: int = 0
+    revision: int = 0
+
+
+class Status(msgspec.Struct, frozen=True):
+    """The response of ``maintenance/status``."""
+
+    header: Header
+    leader: int = 0
 
 
 class _Error(msgspec.Struct, frozen=True):

@@ -10,7 +10,7 @@ from raftfleet.systems.protocol import AccessError, CompactedError, StreamingAcc
 from raftfleet.systems.watches import Change, ResponseStream
 from raftfleet.util.clock import time_left
 
-from .gateway import call
+from .gateway import Header, call
 from .login import USER, current_token
 from .store import prefix_range
 
@@ -31,12 +31,8 @@ class _Event(msgspec.Struct, frozen=True):
     type: str = "PUT"
 
 
-class _Header(msgspec.Struct, frozen=True):
-    revision: int = 0
-
-
 class _Result(msgspec.Struct, frozen=True):
-    header: _Header = _Header()
+    header: Header = Header()
     canceled: bool = False
     cancel_reason: str = ""
     compact_revision: int = 0

@@ -14,7 +14,7 @@ import msgspec
 from raftfleet.util.waiting import sleep
 lazy from raftfleet.systems.protocol import Access, CounterName
 
-from .gateway import call
+from .gateway import Status, call
 from .store import prefix_range
 
 __all__ = ["RevisionCounter"]
@@ -25,16 +25,8 @@ _METRICS: Final = (b"etcd_debugging_server_lease_expired_total", b"etcd_mvcc_del
 _KEYS_PER_SECOND: Final = 20_000
 """etcd loads each key of a range, which takes about 1 µs. This rate keeps that below 3 % of a core."""
 _LONGEST_PAUSE: Final = 1.0
-
-
-class _Header(msgspec.Struct, frozen=True):
-    member_id: int
-    revision: int
-
-
-class _Status(msgspec.Struct, frozen=True):
-    header: _Header
-    leader: int = 0
+_PAUSE_AFTER_METRICS: Final = 0.25
+"""Reading `/metrics` four times a second would take over 3 % of a core."""
 
 
 class _Key(msgspec.Struct, frozen=True):
@@ -60,11 +52,13 @@ class RevisionCounter:
         self._revision = self._own_keys = self._early_expirations = self._writes = 0
         self._versions: dict[str, int] = defaultdict(int)
         self._metrics: list[int] = []
+        self._pause = 0.0
 
     def read(self, timeout: float) -> dict[CounterName, int]:
         """Return the counter, or nothing if the member is not the leader. Raises `AccessError`."""
-        sleep(min(self._own_keys / _KEYS_PER_SECOND, _LONGEST_PAUSE))
-        status = call(self._at, "maintenance/status", {}, _Status, timeout=timeout)
+        sleep(min(self._pause + self._own_keys / _KEYS_PER_SECOND, _LONGEST_PAUSE))
+        self._pause = 0.0
+        status = call(self._at, "maintenance/status", {}, Status, timeout=timeout)
         header = status.header
         if status.leader != header.member_id or header.revision < self._revision:
             self._revision = self._own_keys = 0
@@ -99,7 +93,7 @@ class RevisionCounter:
             metrics = self._read_metrics(timeout)
             # A lease without keys expires without a revision.
             expirations = max(0, min(map(sub, metrics, self._metrics, strict=True)))
-            self._metrics = metrics
+            self._metrics, self._pause = metrics, _PAUSE_AFTER_METRICS
         remainder = revisions - expirations - self._early_expirations
         self._writes += max(0, remainder)
         # The metrics are newer than the revision, so they can include the next reading's expirations.
