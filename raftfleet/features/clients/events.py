@@ -122,11 +122,14 @@ class ClientsFollowed(Event, frozen=True, kw_only=True, tag="clients.followed"):
         spans: The latest period of responses, by the client's address and by node or proxy.
         missed: For each client, the nodes without which it was awaited in vain.
         connects: For each client, its new connections per second after the cluster had recovered.
+        gaps, late: The unobserved periods and the late clients, which only release 1.6 recorded.
     """
 
     spans: dict[str, dict[str, tuple[Span, ...]]] = msgspec.field(default_factory=dict)
     missed: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     connects: dict[str, float] = msgspec.field(default_factory=dict)
+    gaps: dict[str, tuple[tuple[float, float], ...]] = msgspec.field(default_factory=dict)
+    late: int = 0
 
 
 class Rejection(msgspec.Struct, frozen=True, omit_defaults=True):
