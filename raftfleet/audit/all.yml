@@ -146,6 +146,9 @@ facts:
   serves_clients:
     about: Whether the node serves applications. `keeps_quorum` is false if a finding affects all such nodes.
     value: "true"
+  promotable:
+    about: Whether the node is a replica that a failover can make the leader.
+    value: not leader and not state.cannot_lead
   stores_data:
     about: Whether the node's data directories hold data that has to survive a stop.
     value: "true"
@@ -409,7 +412,7 @@ rules:
 
   proxy-misses-node:
     about: >-
-      A proxy has no server for a node that can become leader. That is critical if the proxy selects the leader and all its addresses
+      A proxy has no usable server for a node that can become leader. That is critical if the proxy selects the leader and all its addresses
       were recognized, because it would have no usable server after a failover to that node.
     kind: role
     for_each: nodes_behind_no_proxy
@@ -424,6 +427,15 @@ rules:
           PgBouncer on {{ item.host }} cannot follow a failover by itself. Point its database {{ item.backend }} at a load balancer or a
           virtual address that does, and reload it. If a script rewrites its configuration after a failover, test that with
           `raft_endpoints`, and accept this finding
+      unloaded:
+        when: item.get('causes') == ['unloaded']
+        fix: reload HAProxy on {{ item.host }}
+      unreachable:
+        when: item.get('causes') == ['unreachable']
+        fix: correct the port of the health check in the backend {{ item.backend }} on {{ item.host }}, or the firewall that blocks it
+      stray:
+        when: item.get('causes') == ['stray']
+        fix: start the pooler on that port, or correct the server's address in {{ item.backend }} on {{ item.host }} and reload {{ item.proxy }}
       haproxy:
         when: item.proxy == 'HAProxy'
         fix: >-
@@ -478,6 +490,64 @@ rules:
           add `on-marked-down shutdown-sessions` to every server of the backend {{ item.backend }} on {{ item.host }}, and reload HAProxy.
           A failed health check then also ends running transactions, so keep `fall` at 2 or more
     fix: make the proxy close the sessions to a server that fails its health check
+
+  proxy-down:
+    about: A proxy or keepalived that leads to the cluster is stopped or has failed, or is missing on a host that can take its virtual address.
+    kind: role
+    for_each: stopped_proxies
+    nodes: items | map(attribute='nodes') | flatten
+    critical: items | selectattr('certain') | list
+    evidence: "{{ item.text }}"
+    consequence: when the leader or the virtual address has to move to that host, applications cannot connect although the cluster is healthy
+    causes:
+      unit:
+        when: item.unit
+        fix: on {{ item.host }}, find the cause with `journalctl -u {{ item.unit }}`, and run `systemctl enable --now {{ item.unit }}`
+      missing:
+        when: not item.unit
+        fix: run {{ item.proxy }} on {{ item.host }} with the same listeners as on the other hosts
+    fix: start the proxy
+    refuses:
+      failover: &blocks_failover items | selectattr('blocks_failover') | list
+
+  proxy-not-started-at-boot:
+    about: The unit of a running proxy or keepalived does not start at boot. That is only a warning for a static or transient unit.
+    kind: return
+    for_each: proxies_not_started_at_boot
+    nodes: items | map(attribute='nodes') | flatten
+    critical: items | selectattr('certain') | list
+    evidence: "{{ item.text }}"
+    consequence: after a reboot, applications cannot connect through that host until someone starts the proxy
+    causes:
+      disabled:
+        when: item.certain
+        fix: run `systemctl enable {{ item.unit }}` on {{ item.host }}
+    fix: run the proxy in an installed unit with `WantedBy=multi-user.target`, and enable that unit
+
+  proxy-without-standby:
+    about: No other examined host has the same proxy or the same virtual address. Proxies that serve only their own host are exempt.
+    kind: placement
+    for_each: proxies_without_standby
+    nodes: items | map(attribute='nodes') | flatten
+    evidence: "{{ item.text }}"
+    consequence: if that process or its host fails, its clients cannot connect although the cluster is healthy
+    fix: >-
+      run a second instance on another host, and give the clients a virtual address or the addresses of both. If a standby exists,
+      add its host to `raft_proxy_hosts`
+
+  proxy-logins-differ:
+    about: >-
+      Instances of PgBouncer that serve the same clients have different users, passwords or databases. That is critical if a login that
+      works now would be refused. Neither passwords nor hashes are recorded.
+    kind: drift
+    for_each: differing_poolers
+    nodes: items | map(attribute='nodes') | flatten
+    critical: items | selectattr('certain') | list
+    evidence: "{{ item.text }}"
+    consequence: after a failover, clients arrive at the other pooler and cannot log in, although the cluster is healthy
+    fix: give every PgBouncer the current `auth_file` (usually userlist.txt) and the same logins under `[databases]`, and reload it
+    refuses:
+      failover: *blocks_failover
 
   peer-unreachable:
     about: >-

@@ -231,11 +231,15 @@ KINDS: Final = {
 
 PROXY_FACTS: Final = {
     "proxy_endpoints": "Each address at which a proxy accepts writes for the cluster, with `name`, `addresses` and `port`.",
-    "nodes_behind_no_proxy": "Each listener of a proxy that omits `nodes` which can become leader, with `name`, `text`, `proxy`, `host`, `backend` and `certain` (whether it would have no usable server after such a failover). It is none if no proxy was found.",
+    "nodes_behind_no_proxy": "Each listener of a proxy that omits `nodes` which can become leader, with `name`, `text`, `proxy`, `host`, `backend`, `causes` and `certain` (whether it would have no usable server after such a failover). It is none if no proxy was found.",
     "weak_proxy_checks": "Each listener that can send writes to a node that does not accept them, with the same keys, and the product's `leader_check` or `quorum_check` for HAProxy.",
     "kept_proxy_sessions": "Each listener of HAProxy that keeps the sessions to a server that is marked down, with the same keys.",
+    "stopped_proxies": "Each proxy or keepalived that is stopped, failed or missing, with `name`, `text`, `nodes`, `proxy`, `host`, `unit`, `certain` and `blocks_failover`.",
+    "proxies_not_started_at_boot": "Each running proxy or keepalived whose unit does not start at boot, with the keys of `stopped_proxies`.",
+    "proxies_without_standby": "Each proxy or keepalived that no other host can replace, with the keys of `stopped_proxies`.",
+    "differing_poolers": "Each PgBouncer whose logins differ from those of the pooler in use, with the keys of `stopped_proxies`.",
 }
-"""The facts about the cluster that are read from the configuration of its proxies."""
+"""The facts about the cluster that are read from its proxies."""
 
 CLUSTER_FACTS: Final = {
     "now": "The Unix time of the audit.",

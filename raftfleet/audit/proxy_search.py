@@ -1,6 +1,7 @@
 """Reads the proxies on the hosts of a cluster's nodes, and on the further hosts that the user names."""
 
 from collections.abc import Callable, Sequence
+from functools import cache, partial
 from typing import Any
 
 import msgspec
@@ -17,12 +18,15 @@ lazy from raftfleet.transport import Transport
 
 from .expressions import internal_error
 from .keys import PROXY_FACTS
+from .proxies.host_commands import read_files
 from .proxies.hosts import ProxyHost, read_proxies, with_units
-from .proxies.routes import Network, client_port
+from .proxies.pgbouncer import Logins
+from .proxies.routes import ClientPort, Network, client_port
 from .proxy_facts import LeaderCheck, ProxiedNode, ProxyFacts
 lazy from .node_facts import NodeFacts
+lazy from .proxies.hops import Hop
 
-__all__ = ["SearchedHost", "read_network", "read_proxy_facts"]
+__all__ = ["SearchedHost", "read_proxy_facts"]
 
 
 class SearchedHost(Record, frozen=True):
@@ -38,11 +42,11 @@ class SearchedHost(Record, frozen=True):
     is_listed: bool = False
 
 
-def read_network(
+def _read_network(
     system: System, nodes: Sequence[Node], hosts: Sequence[SearchedHost]
 ) -> tuple[Network, list[UnknownFactError]]:
     """Return the running and the stopped proxies on ``hosts``, and the reasons why there can be others."""
-    searched, gaps = {host.name: host for host in hosts}, []
+    searched, gaps = {host.name: host for host in hosts}, list[UnknownFactError]()
 
     def on_each(
         names: Sequence[str], read: Callable[[SearchedHost], ProxyHost]
@@ -63,17 +67,18 @@ def read_network(
 
     proxies = on_each([*searched], lambda h: read_proxies(h.name, h.address, h.transport))
     # A cluster without any sign of a proxy costs only one command on each host.
-    if not any(
+    if any(
         any(host.listeners.values()) or host.has_enabled_unit or searched[name].is_listed
         for name, host in proxies.items()
     ):
-        nodes = ()
-    else:
         proxies |= on_each([*proxies], lambda h: with_units(proxies[h.name], h.transport))
     gaps += (UnknownFactError(text, ROOT) for host in proxies.values() for text in host.problems)
+    has_proxies = any(host.listeners for host in proxies.values())
     host_of = {node: host.name for host in hosts for node in host.nodes}
     ports = [
-        client_port(system, n, n.name, host_of.get(n.name, "")) for n in nodes if system.ports(n)
+        client_port(system, node, node.name, host_of.get(node.name, ""))
+        for node in nodes
+        if has_proxies and system.ports(node)
     ]
     return Network([*proxies.values()], ports), gaps
 
@@ -91,53 +96,49 @@ def read_proxy_facts(
 def _read(
     system: System, nodes: Sequence[NodeFacts], hosts: Sequence[SearchedHost]
 ) -> dict[str, Any]:
-    silent = {node.node.name: node for node in nodes if node.status is None}
-
-    def read(host: SearchedHost) -> ProxyHost | UnknownFactError:
-        # The audit has already waited for a host that is down, and reports it.
-        outcomes = (silent[name].outcome("running") for name in host.nodes if name in silent)
-        if any(isinstance(outcome, UnknownFactError) for outcome in outcomes):
-            reason = f"the proxies on {host.name} are unknown, as is the state of its node"
-            return UnknownFactError(reason, gap=Gap.OUT_OF_SCOPE)
-        try:
-            return read_proxies(host.name, host.address, host.transport)
-        except RaftfleetError as error:
-            return UnknownFactError(f"the proxies on {host.name} are unknown: {error.message}")
-
-    results = parallel_map(read, hosts)
-    proxies = [result for result in results if not isinstance(result, UnknownFactError)]
-    gaps = [result for result in results if isinstance(result, UnknownFactError)]
-    gaps += (UnknownFactError(problem, ROOT) for host in proxies for problem in host.problems)
-    has_proxies = any(host.listeners for host in proxies)
-    host_of = {node: host.name for host in hosts for node in host.nodes}
-    proxied = {
-        node.node.name: ProxiedNode(
-            client_port(system, node.node, node.node.name, host_of.get(node.node.name, "")),
-            frozenset(port.number for port in system.ports(node.node)),
-            _is_needed(node),
-        )
-        for node in nodes
-        if has_proxies and system.ports(node.node)
+    by_name = {node.node.name: node for node in nodes}
+    # The audit has already waited for a host that is down, and reports it.
+    down = {
+        name
+        for name, node in by_name.items()
+        if node.status is None and hosts and isinstance(node.outcome("running"), UnknownFactError)
     }
-    network = Network(proxies, [node.client for node in proxied.values()])
-    listed = {host.name for host in hosts if host.is_listed}
-    gaps += (
-        UnknownFactError(
-            f"no running proxy on {host.name} has a server that is a node", gap=Gap.OUT_OF_SCOPE
-        )
-        for host in proxies
-        if host.name in listed and not any(network.routes_of(host))
-    )
+    searched = {host.name: host for host in hosts if down.isdisjoint(host.nodes)}
+    network, gaps = _read_network(system, [node.node for node in nodes], [*searched.values()])
+    served = {route.host.name for route in network.routes() if route.listener.service.is_running}
+    reasons = [
+        *(
+            f"the proxies on {h.name} are unknown, as is the state of its node"
+            for h in hosts
+            if h.name not in searched
+        ),
+        *(
+            f"no running proxy on {host.name} has a server that is a node"
+            for host in network.hosts
+            if searched[host.name].is_listed and host.name not in served
+        ),
+    ]
+    gaps += (UnknownFactError(reason, gap=Gap.OUT_OF_SCOPE) for reason in reasons)
+    proxied = {port.node: _proxied(system, by_name[port.node], port) for port in network.ports}
+
+    @cache
+    def read_logins(hop: Hop) -> Logins:
+        read = partial(read_files, searched[hop.host].transport, str(hop.service.pids[0]))
+        return Logins(hop.service.arguments, read)
+
     section = product_sections("leader_check").get(system.name)
     leader_check = msgspec.convert(section, LeaderCheck) if section else None
     quorum_check = product_sections("quorum_check").get(system.name, "")
-    return ProxyFacts(proxies, proxied, leader_check, gaps, quorum_check).all()
+    return ProxyFacts(network.hosts, proxied, leader_check, gaps, quorum_check).all(read_logins)
 
 
-def _is_needed(node: NodeFacts) -> bool | None:
-    """Return whether a node serves clients and can become leader, or None if that is unknown."""
-    status, serves_clients = node.status, node.outcome("serves_clients")
-    if status is None or isinstance(serves_clients, UnknownFactError):
-        return None
-    is_excluded = status.cannot_lead or status.witness or status.role is Role.LEARNER
-    return bool(serves_clients) and (status.role is Role.LEADER or not is_excluded)
+def _proxied(system: System, node: NodeFacts, client: ClientPort) -> ProxiedNode:
+    own_ports = frozenset(port.number for port in system.ports(node.node))
+    if (status := node.status) is None:
+        return ProxiedNode(client, own_ports, None)
+    is_leader = status.role is Role.LEADER
+    facts = [node.outcome("serves_clients"), is_leader or node.outcome("promotable")]
+    if any(isinstance(fact, UnknownFactError) for fact in facts):
+        return ProxiedNode(client, own_ports, None, is_leader)
+    is_member = is_leader or not (status.witness or status.role is Role.LEARNER)
+    return ProxiedNode(client, own_ports, is_member and all(facts), is_leader)

@@ -1,5 +1,6 @@
 """The audit evaluates the configuration of the proxies in front of a cluster."""
 
+from functools import partialmethod
 from types import SimpleNamespace
 
 import pytest
@@ -8,6 +9,7 @@ from msgspec.structs import replace
 from raftfleet.audit import evaluate, proxy_search
 from raftfleet.audit.collect import _facts
 from raftfleet.audit.proxies.hosts import ProxyHost
+from raftfleet.audit.proxy_facts import ProxyFacts
 from raftfleet.audit.proxy_search import SearchedHost, read_proxy_facts
 from raftfleet.domain.audit import Audit, Gap, Hazard
 from raftfleet.domain.values import GroupStatus, Role
@@ -50,9 +52,6 @@ def audit(
 ) -> Audit:
     """Audit three nodes behind HAProxy on lb1. ``others`` has the proxies or errors of other hosts."""
     configs = {"lb1": {"HAProxy": config} if config else {}} | others
-    statuses = {"n1": GroupStatus(role=Role.LEADER), "n2": FOLLOWER, "n3": FOLLOWER} | (
-        statuses or {}
-    )
 
     def read_proxies(name: str, address: str, _transport: object) -> ProxyHost:
         host = ProxyHost(name, address, frozenset({name, address, address.replace(".2.", ".3.")}))
@@ -62,12 +61,31 @@ def audit(
             return replace(host, problems=(texts,))
         return replace(host, listeners={p: listeners_of(p, text) for p, text in texts.items()})
 
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(proxy_search, "read_proxies", read_proxies)
+        patch.setattr(proxy_search, "with_units", lambda host, _: host)
+        patch.setattr(proxy_search.ProxyFacts, "all", partialmethod(without_logins, ProxyFacts.all))
+        return audit_hosts(dict.fromkeys(ADDRESSES), system, statuses, listed, RULES)
+
+
+def without_logins(facts: ProxyFacts, read_all, _read_logins) -> dict:
+    return read_all(facts)
+
+
+def audit_hosts(
+    transports: dict, system: str = "patroni", statuses=None, listed: str = "", rules="proxy-"
+) -> Audit:
+    """Apply the rules whose names start with ``rules`` to the proxies behind ``transports``."""
+    statuses = {"n1": GroupStatus(role=Role.LEADER), "n2": FOLLOWER, "n3": FOLLOWER} | (
+        statuses or {}
+    )
+
     def node(name: str) -> SimpleNamespace:
         identity = SimpleNamespace(address=ADDRESSES[name])
         return SimpleNamespace(
             node=SimpleNamespace(name=name, identity=identity, variables={}),
             status=statuses[name],
-            outcome=lambda _: True,
+            outcome=lambda fact: fact != "promotable" or not statuses[name].cannot_lead,
         )
 
     names = ("client", "api")
@@ -77,16 +95,15 @@ def audit(
     ]
     product = SimpleNamespace(name=system, driver="", ports=lambda _: ports)
     hosts = [
-        SearchedHost(n, at, None, (n,) * (n in statuses), n == listed)
+        SearchedHost(n, at, transports[n], (n,) * (n in statuses), n == listed)
         for n, at in ADDRESSES.items()
     ]
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(proxy_search, "read_proxies", read_proxies)
-        outcomes = read_proxy_facts(product, [*map(node, statuses)], hosts)
+    outcomes = read_proxy_facts(product, [*map(node, statuses)], hosts)
     facts = cluster_facts(system, {}, {}, {})
     facts = replace(facts, shared=_facts(facts.shared.values | outcomes))
-    result = evaluate(facts, rules_of(system).only(lambda rule: rule.name in RULES))
+    result = evaluate(facts, rules_of(system).only(lambda rule: rule.name.startswith(rules)))
     assert [entry.reason for entry in result.unchecked if "rule failed" in entry.reason] == []
+    assert not result.internal_errors
     return result
 
 
@@ -225,9 +242,14 @@ def test_a_chain_of_proxies_is_judged_where_it_chooses_a_node() -> None:
         (" option httpchk OPTIONS /master HTTP/1.1\\r\\nHost:\\ db\n", None),
         (" option httpchk /read-write?token=abc\n http-check expect status 200\n", None),
         (" option httpchk /health\n http-check send meth GET uri /leader\n", None),
-        (" option httpchk GET /patroni\n http-check expect rstring role.:..primary\n", None),
+        (" option httpchk GET /patroni\n http-check expect rstring role.:..primary\n", "unchecked"),
         (" option tcp-check\n option httpchk GET /primary\n", None),
-        (" option httpchk /master\n http-check connect port 9200\n", None),
+        (" option httpchk /master\n http-check connect port 9200\n", "unchecked"),
+        (f"{PRIMARY} http-check expect ! rstatus ^5\n", None),
+        (f"{PRIMARY} http-check expect ! status 503\n", None),
+        (f"{PRIMARY} http-check expect status 200-599\n", "checks /primary, which does not"),
+        (f"{PRIMARY} http-check expect string running\n", "unchecked"),
+        (" default-server healthcheck primary\n", "unchecked"),
         (" option httpchk GET /health?token=abc\n", "checks /health, which does not"),
         (" option httpchk GET /primary\n option tcp-check\n", "checks only that a server responds"),
         (" option pgsql-check user check\n", "checks only that a server responds"),
@@ -267,7 +289,8 @@ def test_pools_for_reads_are_exempt() -> None:
         " option httpchk /replica\n", servers(2, 3, options="check"), name="r", port=5001
     )
     anywhere = listen(" option httpchk /health\n", DEFAULTS, ALL, name="any", port=5002)
-    assert outcomes(audit(GOOD + replicas + anywhere)) == {}
+    assert outcomes(audit(GOOD + replicas)) == {}
+    assert outcomes(audit(GOOD + anywhere)) == {CHECK: "unchecked"}
     assert outcomes(audit(anywhere)) == {CHECK: "warning"}
 
 
@@ -275,6 +298,8 @@ def test_pools_for_reads_are_exempt() -> None:
     ("rules", "expected"),
     [
         ("send info\\ replication\\r\\n|expect string role:master", {}),
+        ('send "AUTH b\\r\\nINFO replication\\r\\n"|expect string role:master', {}),
+        ("send PING\\r\\nINFO\\r\\n|expect string role:master|expect ! string loading:1", {}),
         ("send PING\\r\\n|expect string +PONG", {CHECK: "warning"}),
         ("send SET\\ a\\ b\\r\\n|expect string +OK", {CHECK: "unchecked"}),
     ],
@@ -298,6 +323,7 @@ def test_a_check_of_galera_has_to_fail_on_a_node_without_a_quorum() -> None:
     assert outcomes(galera(1, 2, 3)) == {}
     assert outcomes(galera(1, 2)) == {MISSES: "warning"}
     assert outcomes(galera(1, 2, 3, options="")) == {CHECK: "warning"}
+    assert outcomes(galera(1, 2, 3, check="external-check")) == {CHECK: "unchecked"}
     result = galera(1, 2, 3, check="mysql-check user haproxy", options=f"check {CLOSES}")
     assert outcomes(result) == {CHECK: "warning"}
     assert "`option mysql-check` keeps a node without a quorum in use" in result.findings[0].fix
@@ -324,6 +350,25 @@ def test_a_virtual_server_of_keepalived(check: str, expected: dict[str, str]) ->
     reals = "".join(f"real_server 192.0.2.{n} 5432 {{\n {check}\n}}\n" for n in (1, 2, 3))
     config = {"keepalived": f"virtual_server 192.0.2.100 5432 {{\n{reals}}}\n"}
     assert outcomes(audit(lb1=config)) == expected
+
+
+def test_a_sorry_server_counts_as_a_server() -> None:
+    check = "HTTP_GET {\n url {\n path /primary\n }\n connect_port 8008\n }"
+    reals = "".join(f"real_server 192.0.2.{n} 5432 {{\n {check}\n}}\n" for n in (1, 2))
+    for sorry, expected in (("sorry_server 192.0.2.3 5432\n", {}), ("", {MISSES: "critical"})):
+        config = {"keepalived": f"virtual_server 192.0.2.100 5432 {{\n{sorry}{reals}}}\n"}
+        assert outcomes(audit(lb1=config)) == expected
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        f"{PRIMARY} http-check expect ! rstatus ^5\n{servers(1, 2)}",
+        f"{PRIMARY}{servers(1, 2)}healthcheck reads\n type httpchk\n http-check send uri /replica\n",
+    ],
+)
+def test_a_listener_for_the_primary_is_not_mistaken_for_a_pool_of_replicas(lines: str) -> None:
+    assert outcomes(audit(listen(DEFAULTS, lines))) == {MISSES: "critical"}
 
 
 def test_a_virtual_address_on_the_nodes_is_only_an_endpoint() -> None:

@@ -118,7 +118,7 @@ def test_only_the_pool_of_the_primary_is_proposed(newline: str) -> None:
         ("listen l\n bind :1\n server loop 127.0.0.1:1", []),
         (f"listen l\n disabled\n bind :1\n{SERVERS}", []),
         (f"listen pg_ro\n bind :1\n{SERVERS}", []),
-        (f"listen l\n bind :1\n tcp-check expect string role:slave\n{SERVERS}", []),
+        (f"listen l\n bind :1\n option tcp-check\n tcp-check send ROLE\n tcp-check expect string role:slave\n{SERVERS}", []),
         (f"defaults\n option httpchk /read-only\nlisten l\n bind :1\n{SERVERS}", []),
         (f"listen l\n bind :1\n option httpchk /master\n http-check expect status 503\n{SERVERS}", []),
         (f"listen no-replica\n bind :1\n option httpchk /master\n{SERVERS}", ["192.0.2.8:1"]),

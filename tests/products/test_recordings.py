@@ -83,6 +83,7 @@ def test_every_fact_and_rule_is_tested(system: str) -> None:
         "start_changes",
         "key_usage",
         "proxies",
+        "proxy_hops",
         "lockouts",
         "overridden_settings",
     ):

@@ -1,14 +1,20 @@
-"""Reads the listeners of a running HAProxy from its configuration files."""
+"""Reads the listeners of HAProxy from its configuration files and from the running process."""
 
+import csv
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache
+from itertools import chain, pairwise
 from typing import Final
 
-from .haproxy_backend import read_backend
+from .haproxy_backend import Statistics, read_backend
 from .haproxy_syntax import Section, parse_address, read_sections
-from .listeners import Files, Listener, Server
+from .listeners import Backend, Files, Listener
 
 __all__ = ["listeners"]
+
+type Ask = Callable[[str, str], str]
+"""Sends a request to the Unix socket with a path, and returns the response, or "" if there is none."""
 
 _CHECKS_REPLICA: Final = re.compile(
     r"/(?:replica|read-only|(?:a?sync|quorum)\w*|slave)\b|role:(?:slave|replica)"
@@ -19,10 +25,11 @@ _NAMED_REPLICA: Final = re.compile(
 )
 
 
-def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
+def listeners(arguments: Sequence[str], read: Files, ask: Ask | None = None) -> Iterator[Listener]:
     """Yield a listener for each pair of bound address and backend, given HAProxy's command line."""
     sections = read_sections(arguments, read)
     backends = {s.name: s for s in sections if s.kind in {"backend", "listen"}}
+    statistics = cache(lambda: _statistics(arguments, sections, ask) if ask else {})
     for front in sections:
         if front.kind not in {"frontend", "listen"} or ["disabled"] in front.lines:
             continue
@@ -31,39 +38,51 @@ def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
         for addresses, *flags in front.all("bind"):
             for address, port in filter(None, map(parse_address, addresses.split(","))):
                 for back in (backends[name] for name in names if name in backends and port):
-                    servers = [*back.all("server"), *back.all("server-template")]
+                    rows = statistics().get(back.name, {})
+                    servers, backend = read_backend(front, back, port, backends, rows)
+                    lines = (
+                        back.all(key) for key in ("server", "server-template", "default-server")
+                    )
+                    read_only, is_guess = _read_only(front, backend)
                     yield Listener(
                         front.name,
                         address,
                         port,
-                        tuple(_servers(back, port)),
-                        _read_only(front, back),
+                        servers,
+                        read_only,
+                        is_guess,
                         tls="ssl" in flags,
-                        originates_tls=any(
-                            "ssl" in s for s in servers + back.all("default-server")
-                        ),
-                        backend=read_backend(front, back, port, backends),
+                        originates_tls=any("ssl" in words for words in chain(*lines)),
+                        backend=backend,
                     )
 
 
-def _servers(backend: Section, listening_port: int) -> Iterator[Server]:
-    for keyword, position in (("server", 1), ("server-template", 2)):
-        for words in backend.all(keyword):
-            if len(words) > position and (server := parse_address(words[position], listening_port)):
-                yield server
+def _statistics(
+    arguments: Sequence[str], sections: Sequence[Section], ask: Ask
+) -> Mapping[str, Statistics]:
+    """Return the servers of each backend, from the first Unix socket that responds to `show stat`."""
+    sockets = [(w[0], "") for s in sections if s.kind == "global" for w in s.all("stats", "socket")]
+    sockets += ((v.partition(",")[0], "@1 ") for option, v in pairwise(arguments) if option == "-S")
+    backends: dict[str, dict[str, dict[str, str]]] = {}
+    for address, worker in sockets:
+        if (path := address.removeprefix("unix@")).startswith("/") and not backends:
+            lines = ask(path, f"{worker}show stat -1 4 -1").removeprefix("# ").splitlines()
+            for row in csv.DictReader(lines):
+                if row.get("svname") and row.get("status"):
+                    backends.setdefault(row["pxname"], {})[row["svname"]] = row
+    return backends
 
 
-def _read_only(front: Section, back: Section) -> str:
-    """Return why an HAProxy backend appears to route to read-only replicas, or "" if it does not.
-
-    The reason is based on the backend's health check, or on its name or its frontend's name.
-    """
-    lines = back.all("option", "httpchk") + back.all("http-check") + back.all("tcp-check")
-    checks = " ".join(word for line in lines for word in line)
-    inverted = any(line[:2] == ["expect", "!"] or "503" in line for line in lines)
-    if not inverted and (match := _CHECKS_REPLICA.search(checks)):
-        return f"its health check uses {match[0]}"
-    if match := _CHECKS_PRIMARY.search(checks):
-        return f"its health check expects {match[0]} to fail" if inverted else ""
-    names = (name for name in (front.name, back.name) if _NAMED_REPLICA.search(name))
-    return next((f"it is named {name}" for name in names), "")
+def _read_only(front: Section, backend: Backend) -> tuple[str, bool]:
+    """Return the evidence that a backend selects replicas, or "", and whether it is only a name."""
+    for _, check in backend.checks[:1]:
+        required = f"{check.path if check.statuses == (200,) else ''} {check.expects}"
+        refused = f"{check.path if check.statuses == (503,) else ''} {check.rejects}"
+        if match := _CHECKS_REPLICA.search(required):
+            return f"its health check uses {match[0]}", False
+        if match := _CHECKS_PRIMARY.search(refused):
+            return f"its health check expects {match[0]} to fail", False
+        if _CHECKS_PRIMARY.search(required):
+            return "", False
+    names = [name for name in (front.name, backend.name) if _NAMED_REPLICA.search(name)]
+    return f"it is named {names[0]}" if names else "", bool(names)

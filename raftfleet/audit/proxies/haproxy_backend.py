@@ -4,15 +4,22 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
+from msgspec.structs import replace
+
 from raftfleet.util.addresses import is_ip_address
 from raftfleet.util.record import Record
 
 from .haproxy_syntax import Section, parse_address
 from .listeners import Backend, HealthCheck, Server, normalized
 
-__all__ = ["read_backend"]
+__all__ = ["Statistics", "read_backend"]
 
-_WITH_VALUE: Final = frozenset({"addr", "on-marked-down", "port", "resolvers", "track", "weight"})
+type Statistics = Mapping[str, Mapping[str, str]]
+"""The rows of `show stat` for one backend, by the server's name."""
+
+_WITH_VALUE: Final = frozenset(
+    {"addr", "healthcheck", "on-marked-down", "port", "resolvers", "track", "weight"}
+)
 _SWITCHES: Final = {
     "check": ("check", "on"),
     "no-check": ("check", ""),
@@ -22,8 +29,9 @@ _SWITCHES: Final = {
     "enabled": ("disabled", ""),
 }
 _CHECK_OPTION: Final = re.compile(r"httpchk|ssl-hello-chk|smtpchk|\w+-check")
-_GREETING: Final = re.compile(r"ping|auth|hello|quit", re.IGNORECASE)
-"""The requests of `tcp-check send` to which a node responds in the same way in every role."""
+_MATCH: Final = re.compile(r"r?(?:status|string|binary)(?:-lf)?")
+_GREETING: Final = re.compile(r"\s*(?:ping|auth|hello|quit|$)", re.IGNORECASE)
+"""The commands of `tcp-check send` to which a node responds in the same way in every role."""
 _SECONDS: Final = {"us": 1e-6, "ms": 1e-3, "": 1e-3, "s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
@@ -33,19 +41,18 @@ class _ServerLine(Record, frozen=True):
     name: str
     address: Server | None
     options: Mapping[str, str]
-    is_template: bool
-
-    @property
-    def is_disabled(self) -> bool:
-        return bool(self.options.get("disabled")) or self.options.get("weight") == "0"
+    is_template: bool = False
+    unused: str = ""
+    result: str = ""
 
 
 def read_backend(
-    front: Section, back: Section, port: int, backends: Mapping[str, Section]
-) -> Backend:
-    """Describe the backend ``back`` for connections that ``front`` accepts on ``port``."""
-    servers = [*_server_lines(back, port)]
-    enabled = [server for server in servers if not server.is_disabled]
+    front: Section, back: Section, port: int, backends: Mapping[str, Section], rows: Statistics
+) -> tuple[tuple[Server, ...], Backend]:
+    """Return the servers and the settings of ``back``, for connections that ``front`` accepts on ``port``."""
+    configured = [*_server_lines(back, port)]
+    servers = [*_as_running(configured, rows, back)] if rows else configured
+    enabled = [server for server in servers if server.unused in {"", "unsaved"}]
     checks = [(server, _check(back, server, port, backends)) for server in enabled]
     keeping = tuple(
         server.name
@@ -54,14 +61,52 @@ def read_backend(
     )
     # In HTTP mode, HAProxy chooses a server again for each request.
     is_http = ["http"] in (*front.all("mode")[-1:], *back.all("mode")[-1:])
-    return Backend(
+    return tuple(server.address for server in servers if server.address), Backend(
         back.name,
         tuple((server.name, check) for server, check in checks),
-        tuple(server.address for server in servers if server.is_disabled and server.address),
+        tuple((s.address, s.unused) for s in servers if s.address and s.unused),
         None if is_http else keeping,
         _idle_timeout(front, back),
         _dynamic(front, back, servers),
+        tuple((s.address, s.result) for s in enabled if s.address and s.result) if rows else None,
     )
+
+
+def _as_running(
+    configured: Sequence[_ServerLine], rows: Statistics, back: Section
+) -> Iterator[_ServerLine]:
+    """Yield the servers with the addresses and the states that the running HAProxy reports."""
+    by_name = {server.name: server for server in configured}
+    for server in configured:
+        if server.is_template:
+            yield server
+        elif server.name not in rows and not back.is_conditional:
+            yield replace(server, unused="unloaded")
+    is_static = bool(configured) and not any(server.is_template for server in configured)
+    for name, row in rows.items():
+        options = configured[0].options if configured else {"agent": "on"}
+        server = by_name.get(name) or _ServerLine(name, None, options)
+        address, status = parse_address(row.get("addr") or "/"), row["status"]
+        # A name identifies a container better than its address does. The reported port can be an offset.
+        if address and (listed := server.address):
+            address = address[0] if is_ip_address(listed[0]) else listed[0], listed[1]
+        is_disabled = status.startswith(("MAINT", "DRAIN")) or row["weight"] == "0"
+        unsaved = "unsaved" if is_static and name not in by_name else ""
+        yield replace(
+            server,
+            address=address or server.address,
+            unused="disabled" if is_disabled else unsaved,
+            result=_result(status, row.get("check_status", "")),
+        )
+
+
+def _result(status: str, check: str) -> str:
+    """Return the result of a server's check. A status such as `UP 1/3` is about to change."""
+    if "/" in status or "INI" in check:
+        return ""
+    if status.startswith("DOWN"):
+        return "unreachable" if check.endswith(("L4CON", "L4TOUT")) else "fails"
+    return "passes" if status == "UP" else ""
 
 
 def _server_lines(back: Section, port: int) -> Iterator[_ServerLine]:
@@ -74,7 +119,8 @@ def _server_lines(back: Section, port: int) -> Iterator[_ServerLine]:
         elif position and len(words) > position:
             address = parse_address(words[position], port)
             options = defaults | _options(words[position + 1 :])
-            yield _ServerLine(words[0], address, options, keyword == "server-template")
+            unused = "disabled" if options.get("disabled") or options.get("weight") == "0" else ""
+            yield _ServerLine(words[0], address, options, keyword == "server-template", unused)
 
 
 def _options(words: Sequence[str]) -> dict[str, str]:
@@ -103,7 +149,7 @@ def _check(
         return HealthCheck("external")
     check = HealthCheck()
     if server.options.get("check"):
-        if normalized(server.options.get("addr", host)) != host:
+        if "healthcheck" in server.options or normalized(server.options.get("addr", host)) != host:
             return HealthCheck("external")
         check_port = server.options.get("port", "")
         check = _protocol_check(back, int(check_port) if check_port.isdecimal() else server_port)
@@ -124,19 +170,37 @@ def _protocol_check(back: Section, port: int) -> HealthCheck:
     rules = back.all("http-check" if kind == "httpchk" else "tcp-check")
     ports = [_after("port", rule) for rule in rules if rule[0] == "connect"]
     port = next((int(text) for text in reversed(ports) if text.isdecimal()), port)
-    expects = " ".join(
-        " ".join(rule[1:])
-        for rule in rules
-        if rule[0] == "expect" and {"status", "rstatus"}.isdisjoint(rule)
-    )
+    statuses, patterns = {200, 503}, {False: "", True: ""}
+    expectations = [rule for rule in rules if rule[0] == "expect"]
+    for rule in expectations:
+        words = [word.removeprefix("!") for word in rule]
+        match = next((word for word in words if _MATCH.fullmatch(word)), "")
+        is_negated, pattern = any(word.startswith("!") for word in rule), _after(match, words)
+        if match.endswith("status"):
+            statuses = {s for s in statuses if _has_status(match, pattern, s) != is_negated}
+        else:
+            patterns[is_negated] += f"{pattern}\0"
     if kind == "httpchk":
         paths = [arguments[:2][-1] if arguments else "/"]
         paths += filter(None, (_after("uri", rule) for rule in rules if rule[0] == "send"))
-        return HealthCheck("http", port, re.split(r"[?\s]", paths[-1])[0], expects)
+        accepted = (*sorted(statuses),) if expectations else (200,)
+        path = re.split(r"[?\s\0]", paths[-1])[0]
+        return HealthCheck("http", port, path, patterns[False], patterns[True], accepted)
     sends = [rule for rule in rules if rule[0].startswith("send") and rule[1:]]
-    if all(rule[0] == "send" and _GREETING.match(rule[1]) for rule in sends):
+    if all(rule[0] == "send" and all(map(_GREETING.match, rule[1].split("\0"))) for rule in sends):
         return HealthCheck("connect", port)
-    return HealthCheck("tcp", port, expects=expects)
+    return HealthCheck("tcp", port, "", patterns[False], patterns[True])
+
+
+def _has_status(match: str, pattern: str, status: int) -> bool:
+    """Return whether an HTTP status matches the pattern of `expect status` or `expect rstatus`."""
+    if match == "status":
+        ranges = re.findall(r"(\d+)(?:-(\d+))?", pattern)
+        return any(int(first) <= status <= int(last or first) for first, last in ranges)
+    try:
+        return bool(re.search(pattern, str(status)))
+    except re.error:
+        return False
 
 
 def _after(keyword: str, words: Sequence[str]) -> str:

@@ -16,8 +16,8 @@ __all__ = ["Section", "parse_address", "read_sections"]
 _SECTIONS: Final = frozenset(
     {
         "acme", "backend", "cache", "crt-store", "defaults", "fcgi-app", "frontend", "global",
-        "http-errors", "listen", "log-forward", "mailers", "peers", "program", "resolvers", "ring",
-        "traces", "userlist",
+        "healthcheck", "http-errors", "listen", "log-forward", "mailers", "peers", "program",
+        "resolvers", "ring", "traces", "userlist",
     }
 )  # fmt: skip
 _VARIABLE: Final = re.compile(r"\$(?:\{(\w+)(?:-([^}]*))?\}|(\w+))")
@@ -82,7 +82,7 @@ def _sections(text: str) -> list[Section]:
 
     for line in text.splitlines():
         try:
-            words = [_VARIABLE.sub(value, word) for word in shlex.split(line, comments=True)]
+            words = [_VARIABLE.sub(value, word) for word in _words(line)]
         except ValueError:  # an unbalanced quote
             continue
         if words and words[0].startswith("."):
@@ -103,6 +103,13 @@ def _sections(text: str) -> list[Section]:
             sections[-1].lines.append(words)
             sections[-1].is_conditional |= depth > 0
     return sections
+
+
+def _words(line: str) -> list[str]:
+    """Split a line. The escape sequence for a line feed becomes a NUL, which shlex keeps."""
+    if not re.search(r"""["'\\#]""", line):  # shlex takes seconds for a large file
+        return line.split()
+    return shlex.split(line.replace("\\r", "").replace("\\n", "\0"), comments=True)
 
 
 def parse_address(text: str, listening_port: int = 0) -> Server | None:

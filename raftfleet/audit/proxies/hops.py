@@ -24,6 +24,7 @@ class Hop(Record, frozen=True):
         nodes: The nodes to which it leads.
         is_local: Whether it serves only its own host, as a pooler in front of one node or a proxy
             on loopback does. No other instance can replace it.
+        is_behind_proxy: Whether a running proxy forwards connections to it.
         standbys: The other hosts on which a running instance can take over its clients.
     """
 
@@ -34,6 +35,7 @@ class Hop(Record, frozen=True):
     virtual_addresses: frozenset[str] = frozenset()
     nodes: frozenset[str] = frozenset()
     is_local: bool = False
+    is_behind_proxy: bool = False
     standbys: tuple[str, ...] = ()
 
     @property
@@ -62,13 +64,13 @@ def find_hops(network: Network) -> list[Hop]:
             virtual_addresses=hop.virtual_addresses | part.virtual_addresses,
             nodes=hop.nodes | part.nodes,
             is_local=hop.is_local and part.is_local,
+            is_behind_proxy=hop.is_behind_proxy or part.is_behind_proxy,
         )
     running = [hop for hop in hops.values() if hop.service.is_running]
-    targets = {at for r in network.routes() if r.listener.service.is_running for at in r.behind}
 
     def is_needed(hop: Hop) -> bool:
-        is_target = any((hop.host, port) in targets for port in hop.ports)
-        return not hop.service.boot_obstacle or is_target or any(map(hop.resembles, running))
+        is_enabled = not hop.service.boot_obstacle
+        return is_enabled or hop.is_behind_proxy or any(map(hop.resembles, running))
 
     def can_replace(other: Hop, hop: Hop) -> bool:
         holders = (h for h in running if h.host == other.host and h.product == "keepalived")
@@ -92,17 +94,24 @@ def _parts(network: Network) -> Iterator[Hop]:
     served: dict[str, frozenset[str]] = {}
     for _, address, port in network.direct_addresses():
         served[address] = served.get(address, frozenset()) | {port.node}
-    for route in network.routes():
+    routes = network.routes()
+    targets = {at for route in routes if route.listener.service.is_running for at in route.behind}
+    for route in routes:
         host, listener = route.host.name, route.listener
         virtual = frozenset(network.virtual_addresses(route))
         served |= {address: served.get(address, frozenset()) | route.nodes for address in virtual}
-        is_local = is_loopback(listener.address) or route.nodes <= network.nodes_on(host)
-        ports = frozenset([listener.port])
-        yield Hop(route.product, host, listener.service, ports, virtual, route.nodes, is_local)
-    for proxy_host in network.hosts:
-        for address in proxy_host.virtual:
-            if nodes := served.get(address.address):
-                virtual = frozenset([address.address])
-                yield Hop(
-                    "keepalived", proxy_host.name, address.service, frozenset(), virtual, nodes
-                )
+        yield Hop(
+            route.product,
+            host,
+            listener.service,
+            frozenset([listener.port]),
+            virtual,
+            route.nodes,
+            is_local=is_loopback(listener.address) or route.nodes <= network.nodes_on(host),
+            is_behind_proxy=(host, listener.port) in targets,
+        )
+    for holder in network.hosts:
+        for listener in holder.virtual:
+            if nodes := served.get(listener.address):
+                virtual = frozenset([listener.address])
+                yield Hop("keepalived", holder.name, listener.service, frozenset(), virtual, nodes)

@@ -1,5 +1,6 @@
 """Finds the running proxies on a host and reads their configuration, without changing anything."""
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache, partial
 from itertools import chain, pairwise
@@ -17,7 +18,7 @@ from raftfleet.util.record import Record
 lazy from raftfleet.transport import Transport
 
 from . import haproxy, keepalived, pgbouncer
-from .host_commands import decoded, read_files, run
+from .host_commands import decoded, read_files, read_statistics, run
 from .listeners import ConfigError, Listener, Service, normalized
 from .units import read_units
 
@@ -27,6 +28,8 @@ _PRODUCTS: Final = {"haproxy": "HAProxy", "pgbouncer": "PgBouncer", "keepalived"
 _FORWARDER: Final = "docker-proxy"
 """Docker runs this process for each published port. Its command line is readable without privileges."""
 _PROGRAMS: Final = (*_PRODUCTS, _FORWARDER)
+_RELOAD: Final = re.compile(r"\0-s[ft](?:\0\d+)*(?=\0)|\0-x\0[^\0]*")
+"""The options that a reload adds to HAProxy's command line. Its former workers do not have them."""
 
 
 class ProxyHost(Record, frozen=True):
@@ -117,8 +120,12 @@ def with_units(host: ProxyHost, transport: Transport) -> ProxyHost:
 def _listeners(transport: Transport, product: str, service: Service) -> list[Listener]:
     pid = str(service.pids[0]) if service.pids else "self"
     read = cache(partial(read_files, transport, pid))
-    parse = {"HAProxy": haproxy, "PgBouncer": pgbouncer}.get(product, keepalived).listeners
-    parsed = parse(service.arguments, read)
+    if product == "HAProxy":
+        ask = partial(read_statistics, transport, pid) if service.is_running else None
+        parsed = haproxy.listeners(service.arguments, read, ask)
+    else:
+        parser = pgbouncer if product == "PgBouncer" else keepalived
+        parsed = parser.listeners(service.arguments, read)
     return [replace(listener, service=service) for listener in dict.fromkeys(parsed)]
 
 
@@ -139,7 +146,7 @@ def _processes(
     for pid, program, encoded in (line.split(" ") for line in listing.all("process")):
         if program == name and encoded:
             own = sorted({address for holder, address in addresses if holder == pid})
-            words = decoded(encoded).strip("\0").split("\0")
+            words = _RELOAD.sub("", decoded(encoded)).strip("\0").split("\0")
             processes.setdefault(((*words,), (*own,)), []).append(int(pid))
     return processes
 

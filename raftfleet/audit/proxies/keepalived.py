@@ -44,17 +44,23 @@ def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
     if not files:
         raise ConfigError(f"its configuration file {paths[0]} was not found")
     config = _parsed(_lines(files, read, {}))
+    owners = config.all("vrrp_instance", "vrrp_sync_group")
+    runs_scripts = any(owner.all("notify", "notify_master") for owner in owners)
     for instance in config.all("vrrp_instance"):
         for addresses in instance.all("virtual_ipaddress", "virtual_ipaddress_excluded"):
             for line in addresses.block:
                 if is_ip_address(address := line.words[0].partition("/")[0]):
-                    yield Listener(instance.words[-1], normalized(address))
+                    yield Listener(
+                        instance.words[-1], normalized(address), runs_scripts=runs_scripts
+                    )
     for virtual in config.all("virtual_server"):
         if virtual.server:
             reals = {real.server: real for real in virtual.all("real_server") if real.server}
             checks = tuple((host_port(*at), _check(real, at[1])) for at, real in reals.items())
             backend = Backend(host_port(*virtual.server), checks)
-            yield Listener("virtual_server", *virtual.server, tuple(reals), backend=backend)
+            # The sorry server gets the connections if no real server passes its check.
+            servers = (*reals, *filter(None, (s.server for s in virtual.all("sorry_server"))))
+            yield Listener("virtual_server", *virtual.server, servers, backend=backend)
 
 
 def _check(real_server: _Statement, port: int) -> HealthCheck:

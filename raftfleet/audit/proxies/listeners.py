@@ -70,12 +70,16 @@ class HealthCheck(Record, frozen=True):
         port: The port that the check connects to.
         path: The path of an HTTP request, without its query.
         expects: The patterns that the response's body has to match. They can be confidential.
+        rejects: The patterns that it must not match.
+        statuses: Which of the HTTP statuses 200 and 503 the check accepts.
     """
 
     kind: Literal["none", "connect", "http", "tcp", "external"] = "none"
     port: int = 0
     path: str = ""
     expects: str = ""
+    rejects: str = ""
+    statuses: tuple[int, ...] = (200,)
 
 
 class Backend(Record, frozen=True):
@@ -83,19 +87,23 @@ class Backend(Record, frozen=True):
 
     Attributes:
         checks: The name and the health check of each enabled server.
-        disabled: The servers that the configuration lists, but excludes from new connections.
+        unused: The servers that get no connections now or after a restart, each with the cause:
+            `disabled`, `unloaded` (it is only in the file) or `unsaved` (it is not in the file).
         keeps_sessions: The names of the checked servers whose sessions stay open after they are
             marked down. It is None if the proxy has no such setting.
         idle_timeout: The seconds after which the proxy closes a session without traffic.
         dynamic: The reason why the configuration does not show which servers are used, or "".
+        results: The settled result of each server's check: `passes`, `fails` or `unreachable`. It is
+            None if the running proxy was not queried.
     """
 
     name: str = ""
     checks: tuple[tuple[str, HealthCheck], ...] = ()
-    disabled: tuple[Server, ...] = ()
+    unused: tuple[tuple[Server, str], ...] = ()
     keeps_sessions: tuple[str, ...] | None = None
     idle_timeout: float | None = None
     dynamic: str = ""
+    results: tuple[tuple[Server, str], ...] | None = None
 
 
 class Listener(Record, frozen=True):
@@ -105,11 +113,13 @@ class Listener(Record, frozen=True):
         address: The bound address, or "" for all addresses of the host.
         port: The TCP port. It is 0 for a virtual IP address, which has no port and no servers.
         read_only: The evidence that the listener selects replicas, or "" if there is none.
+        is_guess: Whether that evidence is only the listener's name.
         tls: Whether the proxy requires TLS from its clients.
         originates_tls: Whether the proxy itself opens the TLS connections to its servers.
         database: The database that a client has to request in order to reach these servers.
         is_private: Whether ``address`` is that of a container which is not known to publish the port.
         log: The file in which the proxy logs the errors that it sends to clients, if it is known.
+        runs_scripts: Whether keepalived runs a script when it takes or releases the address.
     """
 
     name: str
@@ -117,12 +127,14 @@ class Listener(Record, frozen=True):
     port: int = 0
     servers: tuple[Server, ...] = ()
     read_only: str = ""
+    is_guess: bool = False
     tls: bool = False
     originates_tls: bool = False
     database: str = ""
     backend: Backend = Backend()
     is_private: bool = False
     log: str = ""
+    runs_scripts: bool = False
     service: Service = Service()
 
 

@@ -1,4 +1,4 @@
-"""Reads the listeners of a running PgBouncer from its configuration files."""
+"""Reads the listeners and the logins of PgBouncer from its configuration files."""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -9,16 +9,57 @@ from raftfleet.util.addresses import host_port, is_ip_address, is_loopback
 
 from .listeners import Backend, ConfigError, Files, HealthCheck, Listener, Server, normalized
 
-__all__ = ["listeners"]
+__all__ = ["Logins", "listeners", "login_differences"]
 
 _PARAMETER: Final = re.compile(r"(\w+)\s*=\s*(?:'((?:[^']|'')*)'|(\S*))")
 _DEEPEST_INCLUDE: Final = 10
 _GENERIC: Final = ("postgres", "*")
 """Databases that are proposed only if no other database has the same servers."""
+_USER: Final = re.compile(r'^\s*"((?:[^"\n]|"")*)"[ \t]+"((?:[^"\n]|"")*)"', re.MULTILINE)
+_HASH: Final = re.compile(r"md5(?=[0-9a-f]{32}$)|SCRAM-SHA-256\$|")
 
 
-def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
-    """Yield a listener for each bound address and set of servers, given PgBouncer's command line."""
+class Logins:
+    """The users and the databases of one PgBouncer. Its passwords are only compared, in memory."""
+
+    def __init__(self, arguments: Sequence[str], read: Files) -> None:
+        settings, databases = _configuration(arguments, read)
+        files = read(settings["auth_file"]) if settings.get("auth_file") else []
+        self.users = dict(pair for _, text in files for pair in _USER.findall(text))
+        self.databases = {name: _parameters(text) for name, text in databases.items()}
+        entries = [settings, *self.databases.values()]
+        self.query_users = {entry["auth_user"] for entry in entries if entry.get("auth_user")}
+        console = f"{settings.get('admin_users', '')},{settings.get('stats_users', '')}"
+        self.console_users = {*console.replace(",", " ").split()} - self.query_users
+
+
+def login_differences(current: Logins, other: Logins) -> Iterator[tuple[str, bool]]:
+    """Describe each difference without its secret, and yield whether it locks out a client of ``current``."""
+    # With a forced user, a SCRAM secret does not have to be the server's, so its salt can differ.
+    has_own_salts = any("password" in database for database in other.databases.values())
+    for name in sorted(current.users.keys() | other.users.keys()):
+        is_client = name not in current.console_users
+        if name not in current.users:
+            yield from [] if current.query_users else [(f"only it has the user {name}", False)]
+        elif name not in other.users:
+            if not other.query_users or name in other.query_users:
+                yield f"its auth_file is missing the user {name}", is_client
+        elif current.users[name] != other.users[name]:
+            forms = {_HASH.findall(logins.users[name])[0] for logins in (current, other)}
+            if len(forms) > 1 or (has_own_salts and forms == {"SCRAM-SHA-256$"}):
+                yield f"its auth_file has another password or another hash for {name}", False
+            else:
+                yield f"its auth_file has another password for {name}", is_client
+    for name, database in current.databases.items():
+        theirs = other.databases.get(name, other.databases.get("*"))
+        if theirs is None:
+            yield f"it has no database {name}", True
+        elif keys := [k for k in ("user", "password") if database.get(k) != theirs.get(k)]:
+            yield f"its database {name} has another `{keys[0]}`", keys == ["password"]
+
+
+def _configuration(arguments: Sequence[str], read: Files) -> tuple[dict[str, str], dict[str, str]]:
+    """Return the sections `pgbouncer` and `databases`."""
     options = ("-u", "--user")
     paths = [
         word
@@ -33,7 +74,12 @@ def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
         elif "=" in line and not line.startswith((";", "#")):
             key, _, value = line.partition("=")
             section[key.strip().strip('"')] = value.strip()
-    settings, databases = sections["pgbouncer"], sections["databases"]
+    return sections["pgbouncer"], sections["databases"]
+
+
+def listeners(arguments: Sequence[str], read: Files) -> Iterator[Listener]:
+    """Yield a listener for each bound address and set of servers, given PgBouncer's command line."""
+    settings, databases = _configuration(arguments, read)
     by_servers: dict[tuple[Server, ...], str] = {}
     for name in sorted(databases, key=lambda name: (name in _GENERIC, name == "*")):
         by_servers.setdefault(_servers(databases[name]), name.replace("*", ""))
@@ -73,9 +119,13 @@ def _lines(path: str, read: Files, depth: int = 0) -> Iterator[str]:
             yield line
 
 
+def _parameters(connection: str) -> dict[str, str]:
+    return {key: quoted or bare for key, quoted, bare in _PARAMETER.findall(connection)}
+
+
 def _servers(connection: str) -> tuple[Server, ...]:
     """Return the servers of a connection string. A Unix socket stands for the local host."""
-    parameters = {key: quoted or bare for key, quoted, bare in _PARAMETER.findall(connection)}
+    parameters = _parameters(connection)
     hosts = [host.strip() for host in parameters.get("host", "").split(",")]
     port = _port(parameters.get("port", ""), 5432)
     return tuple(("localhost" if h[:1] in "/@" else normalized(h), port) for h in hosts)

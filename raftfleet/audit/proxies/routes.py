@@ -1,6 +1,7 @@
 """Follows the listeners of proxies, also through other proxies, to the nodes of a cluster."""
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from itertools import chain
 from typing import NamedTuple
 
@@ -98,20 +99,24 @@ class Network:
 
     def __init__(self, hosts: Sequence[ProxyHost], ports: Sequence[ClientPort]) -> None:
         self.hosts = hosts
-        self._ports = ports
+        self.ports = ports
 
     def nodes_on(self, host: str) -> frozenset[str]:
         """Return the nodes that run on a host."""
-        return frozenset(port.node for port in self._ports if port.host == host)
+        return frozenset(port.node for port in self.ports if port.host == host)
 
-    def routes(self) -> list[Route]:
-        """Return the routes of all hosts."""
-        return [route for host in self.hosts for route in self.routes_of(host)]
+    def routes(self, *, without_nodes: bool = False) -> list[Route]:
+        """Return the routes of all hosts, or else those of their listeners that lead to no node."""
+        return [route for route in self._routes if bool(route.nodes) != without_nodes]
 
-    def routes_of(
+    @cached_property
+    def _routes(self) -> list[Route]:
+        return [route for host in self.hosts for route in self._routes_of(host)]
+
+    def _routes_of(
         self, host: ProxyHost, port: int = 0, visited: frozenset[tuple[str, int]] = frozenset()
     ) -> Iterator[Route]:
-        """Yield a route for each proxy address on ``host`` that forwards to a cluster node.
+        """Yield a route for each proxy address on ``host``.
 
         A non-zero ``port`` selects only that listening port. ``visited`` holds the (host, port)
         pairs that were already followed, to avoid forwarding loops.
@@ -120,8 +125,7 @@ class Network:
             for listener in listeners:
                 hop = host.name, listener.port
                 if port in {0, listener.port} and hop not in visited:
-                    route = self._route(host, product, listener, visited | {hop})
-                    yield from [route] if route.nodes else ()
+                    yield self._route(host, product, listener, visited | {hop})
 
     def _route(
         self, host: ProxyHost, product: str, listener: Listener, visited: frozenset[tuple[str, int]]
@@ -136,14 +140,14 @@ class Network:
             private = {(a, server[1]) for a in addresses - {*filter(is_ip_address, host.addresses)}}
             direct = [
                 port
-                for port in self._ports
+                for port in self.ports
                 if (port.host == host.name and private & port.inside)
                 or (
                     port.port == server[1]
                     and (port.host in {t.name for t in targets} or addresses & port.addresses)
                 )
             ]
-            hops = [r for t in targets for r in self.routes_of(t, server[1], visited)]
+            hops = [r for t in targets for r in self._routes_of(t, server[1], visited) if r.nodes]
             nodes += direct
             inner += hops
             reached.append(frozenset(p.node for p in direct).union(*(r.nodes for r in hops)))
@@ -186,7 +190,7 @@ class Network:
             if listener.servers and listener.address in {"", virtual.address}
         }
         for host in self.hosts:
-            on_host = [port for port in self._ports if port.host == host.name][:1]
+            on_host = [port for port in self.ports if port.host == host.name][:1]
             for virtual in () if host.problems else host.virtual:
                 if virtual.address not in proxied:
                     yield from ((virtual.name, virtual.address, port) for port in on_host)

@@ -28,7 +28,7 @@ def read_units(
             continue
         is_resource = "pacemaker" in reply or "pacemaker" in unit.get("DropInPaths", "")
         starter = "Pacemaker" if is_resource and boot != "yes" else unit.get("TriggeredBy", "")
-        own = [s for s in running if unit.get("MainPID") in map(str, s.pids)]
+        own = [s for s in running if int(unit.get("MainPID") or 0) in s.pids]
         if own:
             state, arguments = "running", own[0].arguments
         elif unit["ActiveState"] in {"failed", "inactive"} or unit["SubState"] == "auto-restart":

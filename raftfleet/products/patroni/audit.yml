@@ -137,9 +137,13 @@ facts:
     ask: {sql: {file: scripts/slots.sql}}
     value: json
   slot_names: {function: patroni.usable_slots}
+  never_synchronous:
+    about: Whether the node's tags keep it from becoming the synchronous standby, which is the only replica that `synchronous_mode` promotes.
+    applies: status_page and (status_page.get('tags', {}).get('nosync') or status_page.get('tags', {}).get('sync_priority') == 0)
+    value: dynamic.get('synchronous_mode') | string | lower in ['on', 'true', 'yes', '1']
   promotable:
     about: Whether the node is a replica that Patroni is allowed to promote.
-    value: not leader and not state.cannot_lead
+    value: not (leader or state.cannot_lead or never_synchronous)
   recreated_slots:
     about: The physical slots that Patroni creates on a new primary, for its members and from `slots`.
     once: true

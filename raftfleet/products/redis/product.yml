@@ -28,6 +28,7 @@ demo:
     redis-server: apt-get install --no-install-recommends redis-server redis-sentinel
     redis-sentinel: apt-get install --no-install-recommends redis-server redis-sentinel
 leader_check:
+  reply: role:master
   haproxy: >-
     set `option tcp-check`, `tcp-check send info\ replication\r\n` and `tcp-check expect string role:master`, after an `AUTH` if the
     servers need a password, and give every server `check`

@@ -245,12 +245,12 @@ listen primary
 
 @contextmanager
 def haproxy(
-    cluster: Cluster, host: str, *nodes: str, options: str = "", port: int = 5000
+    cluster: Cluster, host: str, *nodes: str, options: str = "", port: int = 5000, to: int = 5432
 ) -> Iterator[str]:
     """Run HAProxy on a host with a server for each of ``nodes``, and yield its connection string."""
     need("haproxy")
     hosts = cluster.hosts
-    servers = (f"  server s{i} {hosts.addresses[node]}:5432\n" for i, node in enumerate(nodes))
+    servers = (f"  server s{i} {hosts.addresses[node]}:{to}\n" for i, node in enumerate(nodes))
     name = f"balancer-{port}"
     hosts.put(host, f"/etc/{name}", HAPROXY.format(options=options, port=port) + "".join(servers))
     hosts.on(host, f"systemd-run -qG -u {name} /usr/sbin/haproxy -db -f /etc/{name}")
@@ -278,7 +278,65 @@ def test_a_proxy_without_the_new_primary_accepts_no_write(cluster: Cluster) -> N
         assert not can_write(login)
 
     with haproxy(cluster, other, old, new, other, options="on-marked-down shutdown-sessions"):
-        assert [rule for rule in cluster.findings() if rule.startswith("proxy-")] == []
+        rules = {rule for rule in cluster.findings() if rule.startswith("proxy-")}
+        assert rules == {"proxy-not-started-at-boot", "proxy-without-standby"}
+
+
+POOLER = """\
+[databases]
+* = host=127.0.0.1
+[pgbouncer]
+listen_addr = *
+unix_socket_dir =
+auth_type = scram-sha-256
+auth_file = /etc/pgbouncer/userlist.txt
+"""
+BOOT_POOLER = (
+    "systemctl kill -s KILL pgbouncer; systemctl stop pgbouncer; systemctl start default.target"
+)
+
+
+def is_refused(login: str) -> bool:
+    try:
+        psycopg.connect(login, connect_timeout=2).close()
+    except psycopg.OperationalError as error:
+        return "authentication failed" in str(error)
+    return False
+
+
+@pytest.mark.proves("all", "proxy-down", "proxy-not-started-at-boot", "proxy-logins-differ")
+def test_a_new_primary_accepts_no_write_without_a_working_pooler(cluster: Cluster) -> None:
+    need("pgbouncer")
+    hosts, (old, new, other) = cluster.hosts, cluster.settled()
+
+    def set_password(host: str, password: str) -> None:
+        hosts.put(host, "/etc/pgbouncer/pgbouncer.ini", POOLER)
+        hosts.put(host, "/etc/pgbouncer/userlist.txt", f'"postgres" "{password}"\n')
+        hosts.on(host, "chown -R postgres: /etc/pgbouncer; systemctl restart pgbouncer")
+
+    def critical() -> dict[str, tuple[str, ...]]:
+        return {rule: f.nodes for rule, f in cluster.findings().items() if f.critical}
+
+    for host in hosts:
+        set_password(host, "outdated" if host == new else "madeup")
+        hosts.on(host, "systemctl enable -q pgbouncer")
+    with haproxy(cluster, other, old, new, other, to=6432) as login:
+        assert critical() == {"proxy-logins-differ": cluster.nodes(new)}
+        cluster.switch_over(new)
+        until(lambda: is_refused(login), "a refused login at the new primary")
+        set_password(new, "madeup")
+        until(lambda: can_write(login), "a write with the current password")
+
+        hosts.on(new, "systemctl disable -q pgbouncer")
+        assert critical() == {"proxy-not-started-at-boot": cluster.nodes(new)}
+        hosts.on(new, BOOT_POOLER)
+        assert not can_write(login)
+        assert critical() == {"proxy-down": cluster.nodes(new)}
+        hosts.on(new, f"systemctl enable -q pgbouncer; {BOOT_POOLER}")
+        until(lambda: can_write(login), "a write through the enabled pooler")
+        assert critical() == {}
+    for host in hosts:
+        hosts.on(host, "systemctl disable -q --now pgbouncer")
 
 
 def test_a_session_hangs_unless_the_proxy_closes_it(cluster: Cluster) -> None:

@@ -9,6 +9,7 @@ from raftfleet.audit.user_data import merged
 from raftfleet.domain.state.data_changes import Circumstances, Effect, compare_data
 from raftfleet.playbook.templating import TemplatingError
 from raftfleet.systems.facts.unknown import UnknownFactError
+from raftfleet.systems.queries import Response
 from tests.audit.functions import patroni
 from tests.audit.given_facts import GivenNode
 from tests.audit.helpers import check_rule
@@ -712,3 +713,24 @@ def test_only_a_role_without_a_password_is_given_one(verifier: str | None, advic
     fix = check_rule("patroni", "peer-login-fails", facts, facts).fix
     assert advice in fix
     assert ("give the role a password" in fix) is (verifier is None)
+
+
+@pytest.mark.covers("never_synchronous")
+@pytest.mark.parametrize(
+    ("tags", "mode", "expected"),
+    [
+        ({"nosync": True}, True, False),
+        ({"sync_priority": 0}, "on", False),
+        ({"nosync": True}, "quorum", True),
+        ({"nosync": True}, None, True),
+        ({}, True, True),
+    ],
+)
+def test_synchronous_mode_never_promotes_a_replica_with_nosync(tags, mode, expected: bool) -> None:
+    replica = node(
+        leader=False,
+        state={"cannot_lead": None},
+        status_page=json.dumps({"tags": tags}),
+        dynamic=Response(json.dumps({"synchronous_mode": mode}), 200, 0.0, 0.0),
+    )
+    assert replica["promotable"] is expected
