@@ -76,8 +76,9 @@ _SUMMARIES: Final = {
         "cold-start": "shut down all hosts, then boot them apart",
         "host-reset": "hard-reset one host",
         "host-reset-all": "hard-reset all hosts at the same time",
-        "host-loss": "kill the nodes of all clusters on a host",
-        "zone-loss": "kill the nodes of all clusters in a zone",
+        "host-loss": "lose a host, with its nodes and proxies",
+        "zone-loss": "lose a zone, with its nodes and proxies",
+        "lose-proxy": "kill each proxy that has a standby",
         "control-plane": "kill a host's kubelet and static pods",
     },
     "Coordinator (DCS)": {

@@ -41,6 +41,7 @@ from .process.stopped_by_others import HOW_TO_PROCEED, describe_stopped_by_other
 from .process.unassisted import Unassisted
 from .process.upgrades import Upgrades
 from .recovery.deadline import HINT_LIMIT
+from .related.client_path import PathFinder
 from .related.other_clusters import OtherClusters
 from .selection import RaftView, view_of
 from .triggers import Triggers
@@ -87,7 +88,8 @@ class Control:
         self.members = Members(cluster, self.waits)
         self.operations = Operations(cluster, self.waits)
         self.upgrades = Upgrades(cluster, self.waits)
-        self.host_faults = HostFaults(cluster)
+        self.path = PathFinder()
+        self.host_faults = HostFaults(cluster, lambda: self.path.get())  # noqa: PLW0108
         self.dependent_nodes = DependentNodes(self, neighbour)
         cluster.track_dependents(self.dependent_nodes)
         self.other_clusters: OtherClusters[Control] = OtherClusters(self)
@@ -312,7 +314,7 @@ class Control:
 
     def release(self) -> None:
         """Release the cluster lock if this run holds it."""
-        self.host_faults.stop_monitoring()
+        self.host_faults.release()
         if self.cluster.lock is not None:
             self.cluster.lock.release()
 

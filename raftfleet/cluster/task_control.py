@@ -21,6 +21,7 @@ lazy from .inspection.node_network import NodeNetwork
 lazy from .inspection.watchdogs import Watchdog
 lazy from .live_control import LiveControl
 lazy from .process.stop import Stopped
+lazy from .related.client_path import PathFinder
 lazy from .related.other_clusters import OtherClusters
 lazy from .selection import RaftView
 
@@ -199,6 +200,8 @@ class TaskControl(Protocol):
     def writes(self) -> _Writes: ...
     @property
     def other_clusters(self) -> OtherClusters[TaskControl]: ...
+    @property
+    def path(self) -> PathFinder: ...
     @property
     def system(self) -> System: ...
     @property

@@ -26,8 +26,10 @@ from raftfleet.errors import ConsentError, RaftfleetError, TaskError
 from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
 from raftfleet.faults.disruptions import watchdog_resets
 from raftfleet.faults.link_ends import runs_on_controller
+from raftfleet.faults.lose_proxy import LoseProxy
 from raftfleet.judge.checks.all_checks import traits_of
 from raftfleet.judge.checks.standard import requires_listings, requires_logs
+from raftfleet.modules.raft.proxies import NO_STANDBY
 from raftfleet.project import shipped_drills
 from raftfleet.project.playbook_kinds import is_drill
 from raftfleet.project.shipped_drills import Step, playbook_of
@@ -390,6 +392,11 @@ def _restart_policy(control: Control) -> str:
     return ""
 
 
+def _standby_proxies(control: Control) -> str:
+    hops = [hop for hop in control.path.get().hops if hop.is_redundant]
+    return _first(LoseProxy(hop).missing(control) for hop in hops) if hops else NO_STANDBY
+
+
 def _supervised(control: Control) -> str:
     for node in control.nodes:
         is_deployed = not is_externally_managed(node.variables)
@@ -456,6 +463,7 @@ _REQUIREMENTS: Final[Mapping[str, Callable[[Control], str]]] = {
     "separate-controller": _separate_controller,
     "shared-hosts": _shared_hosts,
     "several-processes": _several_processes,
+    "standby-proxies": _standby_proxies,
     "supervised": _supervised,
     "switchover": _switchover,
     "zones": _zones,

@@ -1,16 +1,26 @@
 """`drill --plan`: checks whether drills could start, and predicts their steps."""
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 lazy from pathlib import Path
 
 from raftfleet.cluster import RaftView, host_failures, refusals, without_status
+from raftfleet.cluster.inspection.running import listening_services
+from raftfleet.domain.cluster.dynamic_groups import some_of
 from raftfleet.domain.diagnosis import as_error
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.drills.plan.dry_run import DryRun, dry_run, inspect_cluster, query_settings
 from raftfleet.drills.preflight.disk_space import check_free_space
 from raftfleet.drills.preflight.privileges import by_reason
-from raftfleet.errors import ConsentError, ExitCode, JournalError, TaskError, worst
+from raftfleet.errors import (
+    ConsentError,
+    ExitCode,
+    JournalError,
+    TaskError,
+    UnreachableError,
+    worst,
+)
 from raftfleet.project.audit_settings import is_audit_enabled
 from raftfleet.session.disruptions import declared_disruptions
 from raftfleet.util.reasons import Cause
@@ -77,11 +87,24 @@ def make_plan(
     codes += _disk_full(session.options.runs, say)
     audited = _audit(session, steps, say)
     plans = list(dry_run(session, steps, view, unavailable, seen, supervised=True))
+    _report_services(session, [host for plan in plans for host in plan.whole_hosts], say)
     codes += _report_refusals(session, steps, playbooks, say, rehearse=rehearse)
     disruptions = [*declared_disruptions(playbooks), *(d for p in plans for d in p.disruptions)]
     codes += _report_consent(session, disruptions, say)
     code = worst([*codes, *(plan.exit_code for plan in plans)])
     return Plan(plans, audited, code, [*session.consent.needed(disruptions)])
+
+
+def _report_services(session: Session, names: Sequence[str], say: Callable[[str], None]) -> None:
+    """Print the services of the hosts that a fault affects as a whole."""
+    hosts = session.control().path.get().hosts if names and session.fleet.externally_managed else {}
+    for host in (host for host in hosts.values() if host.name in names):
+        with suppress(UnreachableError):
+            services = [
+                f"{program or 'unidentified programs'} (TCP {some_of([*map(str, ports)])})"
+                for program, ports in listening_services(host.transport).items()
+            ]
+            say(f"affected: every service on {host.name}, including {', '.join(services)}")
 
 
 def _report_consent(

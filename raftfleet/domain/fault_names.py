@@ -9,6 +9,7 @@ _NAMES: Final = {
     "partition-out": "outbound partition of {}",
     "blackhole": "loss of all packets on the host of {}",
     "lose-store": "loss of the DCS for {}",
+    "lose-proxy": "loss of a proxy on {}",
     "slow-link": "slow link to {}",
     "fill-disk": "full disk on {}",
     "hanging-disk": "hanging disk on {}",

@@ -28,6 +28,7 @@ REQUIREMENTS: Final = (
     "separate-controller",
     "shared-hosts",
     "several-processes",
+    "standby-proxies",
     "supervised",
     "switchover",
     "zones",

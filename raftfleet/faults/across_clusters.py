@@ -13,7 +13,7 @@ lazy from raftfleet.cluster import TaskControl
 from .disruptions import watchdog_resets
 from .fault import Fault, undo
 from .host_partition import HostPartition
-from .link_ends import link_ends, runs_on_controller
+from .link_ends import link_ends, proxy_end, runs_on_controller
 from .silent_host import SilentHost
 from .stop import Stop
 
@@ -48,6 +48,9 @@ class AcrossClusters:
     def stop(self, signal: str, grace: float) -> bool:
         """Send a signal to all target nodes, and return whether all their processes have exited.
 
+        Killing whole hosts also takes their proxies and virtual addresses, if there are any. The
+        hosts then drop all packets first, which works whichever tool moves an address.
+
         Raises `TaskError` if a cluster would lose its quorum, unless the drill allows that. Raises
         `PrerequisiteError` if a node could not be started again.
         """
@@ -69,7 +72,11 @@ class AcrossClusters:
             required = others.stops_dependents(cluster, fault.targets[0], signal)
             return required, cluster == others.name
 
-        exited = self._inject(sorted(faults, key=order))
+        is_loss = signal == "KILL" and any(self._selects(kind) for kind in ("host", "zone"))
+        hosts = [*self.nodes.get(others.name, ()), *self._proxy_hosts(inside=True)]
+        has_path = is_loss and self._control.path.get().parts_on(hosts)
+        silence = self._partitions("both", SilentHost, [others.name]) if has_path else []
+        exited = self._inject([*silence, *sorted(faults, key=order)])
         self._record(kind)
         return exited
 
@@ -81,8 +88,31 @@ class AcrossClusters:
         Raises `TaskError` if a cluster would lose its quorum, unless the drill allows that. Raises
         `PrerequisiteError` if a host is missing a tool or a privilege.
         """
-        others = self._others
         self._check_quorums(())
+        faults = self._partitions(direction, SilentHost if silent else HostPartition, self.nodes)
+        # The cluster under test goes last, so that its failover is timed from a complete partition.
+        if not self._inject(faults[::-1]):
+            return False
+        self._record("partition")
+        return True
+
+    def _selects(self, kind: str) -> bool:
+        """Return whether the task selects a "host" or a "zone"."""
+        return any(word.strip().startswith(f"{kind} ") for word in self._description.split(","))
+
+    def _proxy_hosts(self, *, inside: bool) -> list[str]:
+        """Return the proxies' hosts without a node that are inside the selected zones, or outside."""
+        if not self._selects("zone"):
+            return []
+        zones = {placement.zone for placement in self._placements}
+        hosts = self._control.path.get().hosts.values()
+        return [h.name for h in hosts if h.zone and not h.nodes and (h.zone in zones) is inside]
+
+    def _partitions(
+        self, direction: str, kind: type[HostPartition], clusters: Collection[str]
+    ) -> list[tuple[str, Fault]]:
+        """Return the faults that partition the hosts on which these clusters have target nodes."""
+        others = self._others
         inside = {placement.machine for placement in self._placements}
         related = self._affected()
         related += [
@@ -110,18 +140,16 @@ class AcrossClusters:
             for end in link_ends(others.control(cluster), nodes, query=others.is_real).values()
         ]
         faults: list[tuple[str, Fault]] = []
-        for cluster in sorted(self.nodes, key=lambda name: name != others.name):
+        hosts = self._control.path.get().hosts
+        ends += (proxy_end(hosts[name].address) for name in self._proxy_hosts(inside=False))
+        for cluster in sorted(clusters, key=lambda name: name != others.name):
             placed = [p for p in self._placements if p.cluster == cluster and p.machine in inside]
             inside -= {placement.machine for placement in placed}  # one set of rules per host
             if placed:
                 targets, peers = [p.node for p in placed], outside.get(cluster, ())
-                kind = SilentHost if silent else HostPartition
-                faults.append((cluster, kind(targets, peers, ends, direction)))
-        # The cluster under test goes last, so that its failover is timed from a complete partition.
-        if not self._inject(faults[::-1]):
-            return False
-        self._record("partition")
-        return True
+                proxies = self._proxy_hosts(inside=True) if cluster == others.name else ()
+                faults.append((cluster, kind(targets, peers, ends, direction, proxies)))
+        return faults
 
     def prepare_reboot(self, kind: str) -> None:
         """Check and lock the other clusters that a "reboot" or "reset" of the hosts affects.

@@ -36,10 +36,14 @@ class Cut:
     * ``unit``: the node's systemd unit, if it has one.
     * ``to``: the blocked (address, port) pairs. An empty address means any loopback address.
     * ``requests`` and ``replies``: whether to drop outgoing and incoming packets, respectively.
+
+    With the key ``spared``, it needs only ``to``. The rule then selects the connections of all programs
+    but those. The firewall drops every connection that is not in its set ``spared``.
     """
 
     def __init__(self, settings: dict[str, Any]) -> None:
         self.settings = settings
+        self.spared = settings.get("spared", ())
         self.to = {(ip, port) for name, port in settings["to"] for ip in resolve(name)}
         self.pids: set[str] = set()
         self.listed = -PIDS_VALID
@@ -50,10 +54,17 @@ class Cut:
             ("", port) in self.to and ipaddress.ip_address(address).is_loopback
         )
 
+    def list_processes(self) -> set[str]:
+        """Return the PIDs of the node, or of the spared programs."""
+        if not self.spared:
+            return processes(self.settings["state"], self.settings["unit"])
+        pids = filter(str.isdigit, entries("/proc"))
+        return {pid for pid in pids if read(f"/proc/{pid}/comm").strip() in self.spared}
+
     def sockets(self) -> set[str]:
         """Return what the file descriptors of the node's processes refer to, as in `socket:[7]`."""
         if time.monotonic() - self.listed >= PIDS_VALID:
-            self.pids = processes(self.settings["state"], self.settings["unit"])
+            self.pids = self.list_processes()
             self.listed = time.monotonic()
         links = set()
         for pid in self.pids:
@@ -154,17 +165,24 @@ def is_cut(packet: bytes, cuts: list[Cut]) -> bool:
         return False
     ends = ports + b"".join(address.ljust(16, b"\0") for address in addresses)
     names = {f"socket:[{found[4]}]" for found in query_sockets(family, ends)}
-    return any(names & cut.sockets() for cut in matching)
+    return any(bool(names & cut.sockets()) != bool(cut.spared) for cut in matching)
 
 
 def established_rules(table: str, cuts: list[Cut]) -> list[str]:
-    """Return nftables commands that block the already open connections that match ``cuts``."""
+    """Return nftables commands that block, or spare, the already open connections of ``cuts``."""
     connections = query_sockets(socket.AF_INET) + query_sockets(socket.AF_INET6)
     commands = []
     for cut in cuts:
         owned = cut.sockets()
+        if cut.spared:  # from now on, the queue passes only new connections of the spared programs
+            commands.append(f"add rule inet {table} passed add @spared {{ tcp sport . tcp dport }}")
         for local, local_port, remote, remote_port, inode in connections:
             if f"socket:[{inode}]" not in owned or not cut.leads_to(remote, remote_port):
+                continue
+            if cut.spared:
+                commands.append(
+                    f"add element inet {table} spared {{ {local_port} . {remote_port} }}"
+                )
                 continue
             ip = "ip6" if ":" in remote else "ip"
             for key, chain, near, far in (

@@ -14,6 +14,7 @@ from .disruptions import disruption_of, watchdog_resets
 from .fill_disk import FillDisk
 from .host_fault import HostFault
 from .kill_process import KillProcess
+from .lose_proxy import LoseProxy
 from .lose_store import LoseStore
 from .partition import Partition
 from .pause import Pause
@@ -63,6 +64,7 @@ _KINDS: tuple[type[Fault], ...] = (
     Pause,
     Partition,
     LoseStore,
+    LoseProxy,
     SlowLink,
     Disk,
     FillDisk,
@@ -163,6 +165,8 @@ def undo(
         for kind in _KINDS
     }
     steps = [partial(kind.undo, control, nodes) for kind, nodes in faults.items()]
-    others = control.other_clusters
-    try_all([others.restore_coordinators, *steps, others.restore] if only is None else steps)
+    # A DCS member cannot start on a host that is still partitioned.
+    others, network = control.other_clusters, _KINDS.index(Partition) + 1
+    all_steps = [*steps[:network], others.restore_coordinators, *steps[network:], others.restore]
+    try_all(all_steps if only is None else steps)
     return tuple(dict.fromkeys(node for nodes in faults.values() for node in nodes))

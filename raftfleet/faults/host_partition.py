@@ -15,14 +15,15 @@ __all__ = ["HostPartition"]
 
 
 class HostPartition(HostFault):
-    """A fault that drops all TCP and UDP traffic, except SSH, between two sets of hosts.
+    """A fault that drops all traffic, except SSH, between two sets of hosts.
 
     ``targets`` are the nodes on whose hosts the firewall rules are installed. ``peers`` are the
     nodes of the same cluster on the other side. ``outside`` holds the addresses of the nodes of all
-    clusters on the other side.
+    clusters on the other side. ``proxy_hosts`` run no node, and get the same rules as the targets.
     """
 
     kind: ClassVar[str] = "partition"
+    effect: ClassVar[str] = "the partition cuts all traffic between {} and the other hosts"
 
     def __init__(
         self,
@@ -30,8 +31,10 @@ class HostPartition(HostFault):
         peers: Sequence[str],
         outside: Sequence[LinkEnd],
         direction: str = "both",
+        proxy_hosts: Sequence[str] = (),
     ) -> None:
         super().__init__(targets)
+        self.hosts = (*targets, *proxy_hosts)
         self._peers = tuple(peers)
         self._outside = outside
         self._direction = direction
@@ -68,7 +71,7 @@ class HostPartition(HostFault):
             self.kind if both else f"{self.kind}-{self._direction}",
             self.targets,
             functions_of("link", "host_partition"),
-            dict.fromkeys(self.targets, variables),
+            dict.fromkeys(self.hosts, variables),
             self._peers,
             lambda: all_blocked(control, self._probes),
             does=dict.fromkeys(
@@ -77,4 +80,10 @@ class HostPartition(HostFault):
             ),
             rights=("network",),
             whole_host=True,
+            note=self._note(control),
         )
+
+    def _note(self, control: TaskControl) -> str:
+        if not (parts := control.path.get().parts_on(self.hosts)):
+            return ""
+        return f"{self.effect.format(', '.join(self.hosts))}, including that of {', '.join(parts)}"

@@ -13,7 +13,7 @@ from raftfleet.util.threads import parallel_dict
 lazy from raftfleet.cluster import TaskControl
 lazy from raftfleet.systems import Node
 
-__all__ = ["LinkEnd", "link_ends", "peer_address", "runs_on_controller"]
+__all__ = ["LinkEnd", "link_ends", "peer_address", "proxy_end", "runs_on_controller"]
 
 
 class LinkEnd(Record, frozen=True):
@@ -80,6 +80,11 @@ def link_ends(control: TaskControl, names: Collection[str], *, query: bool) -> d
         )
         ends[name] = LinkEnd(node.identity.machine, addresses, matched, probes, network)
     return ends
+
+
+def proxy_end(address: str) -> LinkEnd:
+    """Return the end of a link at a host that runs no node."""
+    return LinkEnd("", (address,), (), {}, NodeNetwork())
 
 
 def _routable(network: NodeNetwork) -> list[str]:

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from typing import ClassVar, Final
 
 from raftfleet.cluster.hosts.host_faults import FaultPlan
+from raftfleet.cluster.related.client_path import ClientPath
 from raftfleet.domain.values import Chooser
 lazy from raftfleet.cluster import TaskControl
 
@@ -13,6 +14,7 @@ from .host_fault import queue_program
 from .link_ends import LinkEnd, link_ends
 from .link_fault import LinkFault
 from .link_probes import all_blocked
+from .proxied_ports import sparing_proxies
 from .shared_host import connections_to_cut, why_inseparable
 
 __all__ = ["DIRECTIONS", "Partition"]
@@ -35,15 +37,23 @@ class Partition(LinkFault):
     def plan(self, control: TaskControl) -> FaultPlan:
         """Return the firewall script and its variables: the ports, peers and directions to block."""
         drops = "in out" if self.direction == "both" else self.direction
+        variables = {n: {**self.variables(control, n), "drops": drops} for n in self.targets}
+        is_real = {*self.peers} - {*self.targets}  # and not a check of the prerequisites
+        path = control.path.get() if is_real else ClientPath()
+        if len({node.identity.machine for node in control.nodes}) == len(control.nodes):
+            variables = sparing_proxies(variables, self.ends(control), self.peers, path)
+        parts = ", ".join(path.parts_on([*path.hosts]))
         return FaultPlan(
             self.kind,
             DIRECTIONS[self.direction],
             self.targets,
             self.functions(),
-            {node: {**self.variables(control, node), "drops": drops} for node in self.targets},
+            variables,
             self.peers,
             lambda: all_blocked(control, self.probes),
             rights=("network",),
+            note=f"the partition cuts only the nodes' own protocol, and spares {parts}"
+            * bool(parts),
         )
 
     def variables(self, control: TaskControl, target: str) -> dict[str, str]:
@@ -53,7 +63,7 @@ class Partition(LinkFault):
         cuts connections by the process that opened them, or else rules for the containers' bridge.
         """
         variables = super().variables(control, target)
-        variables |= {"cuts": "", "bridge_rules": "", "local_peers": ""}
+        variables |= {"cuts": "", "bridge_rules": "", "local_peers": "", "proxied": ""}
         if not (neighbours := self._neighbours(control, target)):
             return variables
         variables |= {"local_peers": " ".join(name for name in neighbours if name in self.peers)}
@@ -101,6 +111,8 @@ class Partition(LinkFault):
                 "the cluster has an arbitrator whose address raftfleet cannot read. It could relay "
                 "messages around the partition. To test partitions, use a cluster without an arbitrator"
             )
+        if control.limit is not None and {*self.plan(control).hosts} - {*control.limit}:
+            return "sparing the proxies needs firewall rules on the peers' hosts, which `--limit` excludes"
         return super().missing(control)
 
     def why_inseparable(self, control: TaskControl) -> str:

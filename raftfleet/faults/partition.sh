@@ -4,7 +4,10 @@
 # them. Its inputs: $program (its source), $cuts (its settings), $slot (a number that is unique on the host), $all_ports
 # (the ports of both sides) and $local_peers (the peers on this host).
 # If those nodes are containers on a bridge, $bridge_rules replaces all other rules.
+# If proxies use some of the ports ($proxied), every host drops the connections that it opens to these ports of
+# $other_side, unless connection_filter.py finds that a proxy owns them.
 inspect_processes=net_admin,+sys_ptrace,+dac_read_search
+syn='tcp flags & (syn | ack) == syn'
 [ -z "$bridge_rules" ] || table_family=bridge
 
 fault_check() {
@@ -12,10 +15,30 @@ fault_check() {
   if [ -n "$firewall_problem" ]; then echo "$firewall_problem"
   elif [ -z "$cuts" ]; then :
   elif ! has_python; then
-    echo "missing python3, which is needed to partition nodes that share a host"
+    echo "missing python3, which is needed to partition nodes that share a host with a node or a proxy"
   elif ! with_right "$inspect_processes" readlink /proc/1/exe >/dev/null 2>&1; then
-    echo "missing the privilege to list the sockets of other processes, which is needed to partition nodes that share a host: log in as root, or allow all commands in sudo"
+    echo "missing the privilege to list the sockets of other processes, which is needed to partition nodes that share a host with a node or a proxy: log in as root, or allow all commands in sudo"
   fi
+}
+
+# proxied_rules saddr|daddr sport|dport VERDICT
+proxied_rules() {
+  for name in $other_side; do
+    for address in $(addresses "$name"); do
+      case $address in *:*) family=ip6 ;; *) family=ip ;; esac
+      echo "$family $1 $address tcp $2 { $proxied } $3;"
+    done
+  done
+}
+
+# drop_rules in|out saddr|daddr sport|dport: the latter two select the remote end of a connection.
+drop_rules() {
+  case $drops in *"$1"*) ;; *) return ;; esac
+  [ -n "$proxied" ] || { peer_addresses | rules "$1" drop; return; }
+  case $1 in in) ends='tcp dport . tcp sport' ;; out) ends='tcp sport . tcp dport' ;; esac
+  proxied_rules "$2" "$3" "$ends != @spared drop"
+  echo "tcp sport { $proxied } accept; tcp dport { $proxied } accept;"
+  [ -z "$peers" ] || peer_addresses | (cuts= && rules "$1" drop)
 }
 
 fault_inject() {
@@ -31,10 +54,16 @@ fault_inject() {
   fi
   load_rules "table inet $table {
   $([ -z "$cuts" ] || echo "chain new_$slot { }")
-  chain inbound { type filter hook prerouting priority -350; $(case $drops in *in*) peer_addresses | rules in drop ;; esac)
+  $([ -z "$proxied" ] || echo "set spared { type inet_service . inet_service; flags dynamic; size 1048576; }
+  chain passed { }
+  chain opening { type filter hook postrouting priority 348; $(proxied_rules daddr dport "$syn jump new_$slot")
   }
-  chain outbound { type filter hook postrouting priority 350; $(case $drops in *out*) peer_addresses | rules out drop ;; esac)
-    $([ -z "$cuts" ] || echo "tcp flags & (syn | ack) == syn tcp dport { $all_ports } jump new_$slot;")
+  chain opened { type filter hook postrouting priority 349; $(proxied_rules daddr dport "$syn jump passed")
+  }")
+  chain inbound { type filter hook prerouting priority -350; $(drop_rules in saddr sport)
+  }
+  chain outbound { type filter hook postrouting priority 350; $(drop_rules out daddr dport)
+    $([ -z "$cuts" ] || [ -n "$proxied" ] || echo "$syn tcp dport { $all_ports } jump new_$slot;")
   }
 }" || return
   [ -n "$cuts" ] || return 0

@@ -35,6 +35,7 @@ FEATURES: Final = (
     "restore",
     "clients",
     "endpoints",
+    "path",
     "messaging",
     "topics",
     "latency",

@@ -15,11 +15,13 @@ from raftfleet.journal.events import Event, FaultInterfered, LockNotShared
 from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
 from raftfleet.util.threads import parallel_dict
 lazy from raftfleet.cluster import Cluster, Control, Holder, find_setup
+lazy from raftfleet.cluster.related.client_path import PathFinder
 lazy from raftfleet.cluster.related.coordinator_members import stop_store_members
 lazy from raftfleet.cluster.related.other_clusters import OtherClusters
 lazy from raftfleet.cluster.watch.observer import PERIOD
 lazy from raftfleet.drills.preflight.default_system import check_default_system
 lazy from raftfleet.inventory import Host
+lazy from raftfleet.project.client_path import read_client_path
 lazy from raftfleet.project.fleet import Fleet, Variables
 lazy from raftfleet.project.options import RunOptions
 lazy from raftfleet.systems import Node
@@ -101,6 +103,8 @@ class ClusterAccess:
             ),
         )
         control.consent = self._run.consent
+        connect = self._run.connections.unconnected
+        control.path = PathFinder(lambda: read_client_path(self._run.fleet, cluster, connect))
         name = related.selected_name
         control.other_clusters = OtherClusters(
             control,

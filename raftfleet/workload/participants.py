@@ -51,6 +51,14 @@ class Participant:
         del without
         return ""
 
+    def await_proxy_failover(self, proxy: str) -> str:
+        """Wait until the feature's clients work while a proxy, such as "HAProxy on n1", is down.
+
+        Returns a message on timeout, and otherwise "".
+        """
+        del proxy
+        return ""
+
     def before_undo(self) -> None:
         """Wait for as long as the feature needs the drill's faults to stay active.
 
@@ -167,6 +175,10 @@ class Participants(Participant):
     def await_recovery(self, without: str = "") -> str:
         """Wait for each participant, and return the first message."""
         return _first([each.await_recovery(without) for each in self._all])
+
+    def await_proxy_failover(self, proxy: str) -> str:
+        """Wait for each participant, and return the first message."""
+        return _first([each.await_proxy_failover(proxy) for each in self._all])
 
     def before_undo(self) -> None:
         """Wait until no participant needs the faults any longer."""

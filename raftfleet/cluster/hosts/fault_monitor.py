@@ -36,13 +36,13 @@ class FaultMonitor:
         self._clock = clock
         self._intent = intent
         self._since = since
-        self._in_force_at = dict.fromkeys(intent.targets, since)
+        self._in_force_at = dict.fromkeys((*intent.targets, *intent.also_on), since)
         self._checks = Background("fault monitor", clock)
         self.interfered = False
 
     def start(self, verify: Callable[[str], Reply], undo: Callable[[], None]) -> None:
         """Call ``verify`` for each target in the background, and ``undo`` after an interference."""
-        for node in self._intent.targets:
+        for node in (*self._in_force_at,):
             self._checks.start(self._poll, node, verify, undo)
 
     def stop(self) -> None:

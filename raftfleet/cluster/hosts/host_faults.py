@@ -19,6 +19,7 @@ from raftfleet.cluster.inspection.privileges import MissingPrivilege, missing_pr
 from raftfleet.cluster.inspection.sudoers import PRINT_ALL
 from raftfleet.cluster.inspection.watchdogs import Watchdog, Watchdogs
 from raftfleet.cluster.process.reboots import LONGEST_BOOT, RebootWatch
+from raftfleet.cluster.related.client_path import ClientPath
 from raftfleet.domain.values import REBOOT, Interval
 from raftfleet.errors import NodeError, RaftfleetError, try_all
 from raftfleet.journal import events as ev
@@ -29,8 +30,9 @@ lazy from raftfleet.cluster.cluster import Cluster
 
 from .fault_monitor import FaultMonitor
 from .host_clocks import SHELL_TICK
+from .proxy_host_shells import ProxyHostShells
 from .undo_log import UndoLog, killed_at_logout
-lazy from .host_shell import Reply
+lazy from .host_shell import HostShell, Reply
 
 __all__ = ["FaultPlan", "HostFaults"]
 
@@ -56,7 +58,8 @@ class FaultPlan(Record, frozen=True):
             prerequisite), ``fault_inject``, ``fault_holds`` (tests whether the fault is in effect)
             and ``fault_undo`` (must be idempotent). If the fault can be ended from outside, it also
             defines ``fault_interference`` (see `on_host/fault.sh`).
-        variables: The shell variables for these functions, by target node.
+        variables: The shell variables for these functions, by target node. The script also runs on
+            the host of each further key, which names a node or a host of the `ClientPath`.
         peers: The nodes from which the targets are partitioned.
         in_effect: A callback that checks from outside the hosts that the fault took effect.
         does: The text that `--plan` prints for each target instead of ``shown``.
@@ -72,6 +75,8 @@ class FaultPlan(Record, frozen=True):
             variables of `NodeProcess.start_again`, and the logs are collected beforehand.
         reboots: The signal with which a reboot of the hosts ends the nodes, or "" without a reboot.
         whole_host: Whether the fault also disrupts the other clusters on the hosts. A reboot does.
+        summary: The step in the outline of `--plan`, if ``shown`` does not describe it.
+        note: What `--plan` states about the fault's effect on proxies and virtual addresses.
     """
 
     kind: str
@@ -89,13 +94,24 @@ class FaultPlan(Record, frozen=True):
     concurrently: bool = False
     reboots: str = ""
     whole_host: bool = False
+    summary: str = ""
+    note: str = ""
+
+    @property
+    def hosts(self) -> tuple[str, ...]:
+        """The targets, and then the further hosts that run the script."""
+        return tuple(dict.fromkeys((*self.targets, *self.variables)))
 
 
 class HostFaults:
-    """Injects and undoes one run's script-based faults, such as partitions and pauses."""
+    """Injects and undoes one run's script-based faults, such as partitions and pauses.
 
-    def __init__(self, cluster: Cluster) -> None:
+    ``path`` returns the hosts that run a proxy but no node.
+    """
+
+    def __init__(self, cluster: Cluster, path: Callable[[], ClientPath] = ClientPath) -> None:
         self._cluster = cluster
+        self._proxy_hosts = ProxyHostShells(cluster, lambda name: path().hosts[name])
         self._recorder = cluster.recorder
         self._missing_by_node: dict[str, tuple[MissingPrivilege, ...]] = {}
         self._forgetting: set[str] = set()
@@ -103,6 +119,11 @@ class HostFaults:
         self._monitored: dict[str, tuple[FaultPlan, FaultMonitor]] = {}
         self._undoing: dict[str, threading.Lock] = {}
         self._watchdogs = Watchdogs()
+
+    def _shell(self, name: str) -> HostShell:
+        if name in self._cluster.names:
+            return self._cluster.process(name).shell
+        return self._proxy_hosts.shell(name)
 
     def watchdog(self, node: str) -> Watchdog | None:
         """Return the kernel watchdog device that a node has open or would open as leader, if any."""
@@ -140,11 +161,13 @@ class HostFaults:
 
     def _with_install_hint(self, node: str, missing: str) -> str:
         """Add the host's installation command to a text of the form `TOOL, which is needed ...`."""
-        transport = self._cluster.process(node).shell.transport
+        transport = self._shell(node).transport
         hint = transport.software(timeout=_TIMEOUT).install_hint(missing.partition(",")[0])
         return f"{missing}: {hint}" if hint else missing
 
     def _missing_privileges(self, node: str) -> tuple[MissingPrivilege, ...]:
+        if node not in self._cluster.names:
+            return ()
         if node not in self._missing_by_node:
             shell = self._cluster.process(node).shell
             running = self._cluster.settings.as_running(node)
@@ -169,6 +192,7 @@ class HostFaults:
                 peers=plan.peers,
                 clock_ahead=plan.clock_ahead,
                 settings=dict(plan.settings),
+                also_on=tuple(host for host in plan.hosts if host not in plan.targets),
             )
         )
         injected_at: dict[str, Interval] = {}
@@ -200,12 +224,12 @@ class HostFaults:
         except RaftfleetError as error:
             failed = error.message
         if failed:
-            self.undo_on(fault, plan.targets)
+            self.undo_on(fault, plan.hosts)
             self._recorder.record(ev.FaultFailed(fault=fault, reason=failed))
             return False
         at = _hull(injected_at.values()) if injected_at else _span(replies.values())
         self._confirmed[fault] = ev.FaultConfirmed(
-            fault=fault, at=at, struck=injected_at, host_times=_host_times(replies)
+            fault=fault, at=at, struck=injected_at, host_times=_host_times(replies, plan.targets)
         )
         self._recorder.record(self._confirmed[fault])
         if plan.reboots:
@@ -221,6 +245,7 @@ class HostFaults:
 
     def _prepare(self, plan: FaultPlan) -> None:
         self._reserve_hosts(plan)
+        self._proxy_hosts.lock([host for host in plan.hosts if host not in self._cluster.names])
         if plan.kind == "power-off":
             self._cluster.restarts.before_stop(plan.targets, Durability.POWER_LOSS, undo_later=True)
         self._cluster.remember_led(plan.targets)
@@ -232,10 +257,11 @@ class HostFaults:
         verify = partial(self._on_host, plan, "verify", intent.fault, _NO_MOMENTS)
         monitor.start(verify, partial(self._undo, intent))
 
-    def stop_monitoring(self) -> None:
-        """Stop watching the faults that stay active when the run ends."""
+    def release(self) -> None:
+        """Stop watching the faults that stay active when the run ends, and unlock the proxies' hosts."""
         for _, monitor in tuple(self._monitored.values()):
             monitor.stop()
+        self._proxy_hosts.release()
 
     def _moments(self, plan: FaultPlan, seconds: float) -> dict[str, float]:
         """Schedule a simultaneous fault ``seconds`` from now. Return that instant by target node.
@@ -284,12 +310,12 @@ class HostFaults:
         (store a script with which the host undoes the fault by itself). ``fault`` is the fault's ID.
         ``moments`` maps nodes to a time of injection, so that all hosts act simultaneously.
         """
-        return parallel_dict(partial(self._on_host, plan, act, fault, moments), plan.targets)
+        return parallel_dict(partial(self._on_host, plan, act, fault, moments), plan.hosts)
 
     def _on_host(
         self, plan: FaultPlan, act: str, fault: str, moments: Mapping[str, float], node: str
     ) -> Reply:
-        lock, shell = self._cluster.lock, self._cluster.process(node).shell
+        lock, shell = self._cluster.lock, self._shell(node)
         by = lock.holder.lines() if lock else ""
         variables: dict[str, Any] = {**plan.variables[node], "fault": fault}
         if node in moments:
@@ -315,7 +341,7 @@ class HostFaults:
         with self._undoing.setdefault(intent.fault, threading.Lock()):
             if intent.fault not in self._recorder.cluster_state.faults:
                 return  # its monitor was first
-            at, by = self.undo_on(intent.fault, intent.targets)
+            at, by = self.undo_on(intent.fault, (*intent.targets, *intent.also_on))
             self._recorder.record(ev.FaultUndone(fault=intent.fault, at=at, by=by))
         if intent.fault in self._forgetting:
             self._cluster.remember_logs(intent.targets)
@@ -332,7 +358,7 @@ class HostFaults:
         """Return when a host undid a fault of this run, or None if that is not known."""
         if fault in self._confirmed:
             with suppress(RaftfleetError):
-                log = UndoLog(self._cluster.process(node).shell)
+                log = UndoLog(self._shell(node))
                 return None if log.is_armed(fault) else log.end_of(self._confirmed[fault])
         return None
 
@@ -362,7 +388,7 @@ class HostFaults:
                 reply = self._on_host(plan, "undo", fault, _NO_MOMENTS, node)
                 monitor.evaluate(node, reply)
                 return reply
-            shell = self._cluster.process(node).shell
+            shell = self._shell(node)
             return shell.change("fault.sh", timeout=_TIMEOUT, act="undo", fault=fault, functions="")
 
         replies = parallel_dict(step, nodes)
@@ -382,7 +408,7 @@ class HostFaults:
         return _hull(ends.values()), "deadman" if by_host else "us"
 
     def _share_a_host(self, nodes: Sequence[str]) -> bool:
-        machines = {self._cluster.process(node).shell.node.identity.machine for node in nodes}
+        machines = {self._shell(node).node.identity.machine for node in nodes}
         return len(machines) < len(nodes)
 
 
@@ -409,10 +435,10 @@ def _too_far_apart(injected_at: Mapping[str, Interval]) -> str:
     return f"its hosts were {apart * 1000:.0f} ms apart" if apart > _APART else ""
 
 
-def _host_times(replies: Mapping[str, Reply]) -> dict[str, Interval]:
+def _host_times(replies: Mapping[str, Reply], targets: Sequence[str]) -> dict[str, Interval]:
     """Return, by target node, when its host injected a fault, in seconds since that host booted."""
     times = {}
-    for node, reply in replies.items():
+    for node, reply in ((node, replies[node]) for node in targets if node in replies):
         if "cut_at" in reply:
             times[node] = Interval(*reply.pair("cut_at"))
         elif "injecting" in reply:

@@ -6,6 +6,7 @@ from typing import Any
 
 from raftfleet.cluster.consent import Consent, Disruption, Unrestricted, quorum_loss
 from raftfleet.cluster.process.after_start import after_start_obstacle, host_undo_warning
+from raftfleet.cluster.related.client_path import PathFinder
 from raftfleet.cluster.related.other_clusters import OtherClusters
 from raftfleet.errors import PrerequisiteError, RaftfleetError, TaskError, UnreachableError
 from raftfleet.util.reasons import FaultSkipped
@@ -56,6 +57,7 @@ class DryRunControl:
     ) -> None:
         self.model, self.limit, self.system, self.nodes = model, limit, model.system, model.nodes
         self.in_drill = False
+        self.path = PathFinder()
         self.consent = _DryRunConsent()
         self.waits = DryRunWaits(model)
         self.cluster = DryRunNodes(model, lambda name: self.upgrades.harm(name))  # noqa: PLW0108

@@ -146,6 +146,7 @@ class DryRun(Record, frozen=True):
         limits: The limits in force, each as its key, its amount and where it was set.
         write_loss: How the drill can cost the user's application acknowledged writes.
         disruptions: The faults and operations, for the check of the user's consent.
+        whole_hosts: The hosts on which a fault would affect every service.
     """
 
     step: Step
@@ -163,6 +164,7 @@ class DryRun(Record, frozen=True):
     limits: Sequence[tuple[str, float, str]] = ()
     write_loss: Sequence[str] = ()
     disruptions: Sequence[Disruption] = ()
+    whole_hosts: Sequence[str] = ()
 
 
 def inspect_cluster(
@@ -242,6 +244,8 @@ def dry_run(
         _add_supervision(cluster, session.control())
     # A plan for nodes that raftfleet deploys also has to work before their hosts exist.
     is_running = session.fleet.externally_managed or session.recorder.cluster_state.live()
+    if supervised and is_running:
+        control.path = session.control().path
     if supervised and is_running and system.maintenance:
         control.operations.real = session.control().operations
     for step in steps:
@@ -273,6 +277,7 @@ def _dry_run_step(session: Session, step: Step, control: DryRunControl) -> DryRu
     cluster, before = control.model, len(control.model.steps)
     cluster.hazards.events.clear()
     control.consent.disruptions.clear()
+    control.host_faults.whole_hosts.clear()
     results: list[TaskResult] = []
     failures: list[str] = []
     names: dict[int, str] = {}
@@ -328,5 +333,6 @@ def _dry_run_step(session: Session, step: Step, control: DryRunControl) -> DryRu
         limits=tuple(dict.fromkeys(limits)),
         write_loss=tuple(write_loss_warnings(cluster.hazards.events, *allowed_losses)),
         disruptions=tuple(control.consent.disruptions),
+        whole_hosts=tuple(control.host_faults.whole_hosts),
         selects_any=any(event.result.get("random") for event in results),
     )

@@ -188,6 +188,7 @@ class DryRunHostFaults:
     ) -> None:
         self._model, self._unsupported, self._watchdogs = model, unsupported, watchdogs
         self.arbitrators = model.system.votes(model.nodes[0]).arbitrators or 0
+        self.whole_hosts: list[str] = []
         self._isolated: dict[str, tuple[str, ...]] = {}
 
     def watchdog(self, node: str) -> Watchdog | None:
@@ -210,12 +211,16 @@ class DryRunHostFaults:
         model = self._model
         others = f" from {', '.join(plan.peers)}" if plan.peers else ""
         model.supervision.before_fault(plan.targets)
+        model.supervision.note(plan.note)
+        self.whole_hosts += plan.hosts if plan.whole_host or plan.reboots else ()
         for name in plan.targets:
             supervision = model.supervision.nodes.get(name)
             killable = bool(supervision and supervision.killer)
             model.hazards.injected(plan, name, model.view, killable=killable)
             target = model.with_role(name)
-            summary = f"inject a fault: {describe_fault(plan.shown, target)}{others}"
+            summary = (
+                plan.summary or f"inject a fault: {describe_fault(plan.shown, target)}{others}"
+            )
             outage = model.take_away(name) if plan.shown in ISOLATING else 0.0
             harm = f"{plan.shown}{others}"
             if plan.reboots:

@@ -145,6 +145,10 @@ class DryRunSupervision:
         """Add a warning that is not about a particular node to the output of `--plan`."""
         self._warnings.append(prefixed("warning", text))
 
+    def note(self, text: str) -> None:
+        """Add a remark to the output of `--plan`, unless it is empty."""
+        self._warnings += filter(None, [text])
+
     def take_effects(self) -> list[str]:
         """Return and clear the predicted side effects of supervisors such as systemd, as text."""
         for name, text in self._start_limits():

@@ -75,6 +75,11 @@ class DrillEndpoints(Participant):
             self._control.waits.raise_if_interrupted()
         return ""
 
+    def await_proxy_failover(self, proxy: str) -> str:
+        """Wait until writes succeed through each endpoint. The check reports a timeout."""
+        self._on_each(lambda each: each.await_recovery(proxy))
+        return ""
+
     def read_back(self) -> None:
         """Read the acknowledged writes back through each endpoint."""
         self._on_each(EndpointTraffic.read_back)

@@ -86,8 +86,9 @@ class FaultIntent(Event, frozen=True, kw_only=True, tag="fault.intent"):
         fault: The ID by which later events refer to this fault.
         kind: One of pause, partition (both directions), partition-in, partition-out,
             blackhole, lose-store, slow-link, fill-disk, hanging-disk, slow-disk,
-            failing-disk, power-off, reboot, cpu-load, clock-jump and kill-process.
-        targets: The nodes that the fault is injected into.
+            failing-disk, power-off, reboot, cpu-load, clock-jump, kill-process and lose-proxy.
+        targets: The nodes that the fault is injected into. For lose-proxy, the proxy's host.
+        also_on: The further hosts that run the fault's script, such as a proxy's host in a lost zone.
         peers: For a network fault, the nodes at the other end of the affected links.
         clock_ahead: The offset of the targets' wall clocks during the fault, in seconds. It also
             shifts the timestamps in their logs.
@@ -101,6 +102,7 @@ class FaultIntent(Event, frozen=True, kw_only=True, tag="fault.intent"):
     peers: tuple[str, ...] = ()
     clock_ahead: int = 0
     settings: dict[str, float] = {}
+    also_on: tuple[str, ...] = ()
 
 
 class FaultConfirmed(Event, frozen=True, kw_only=True, tag="fault.confirmed"):

@@ -13,6 +13,7 @@ lazy from raftfleet.faults.across_clusters import AcrossClusters
 
 from .fault_module import fault_arguments
 from .host_wide import HostWideModule
+from .proxies import PROXIES, fail_proxies
 
 __all__ = ["RaftStop"]
 
@@ -32,7 +33,9 @@ class RaftStop(HostWideModule):
     after ``grace`` seconds is killed.
 
     Arguments:
-        node: The target nodes (required). Nodes that are already down are skipped.
+        node: The target nodes (required). Nodes that are already down are skipped. ``proxies``
+            selects each proxy that has a standby instead, as in the drill `lose-proxy`: it stays down
+            until the application works without it, and is started again before the next one.
         signal: The signal to send (default INT).
         grace: The seconds that a node is given to exit (default 25).
 
@@ -55,6 +58,15 @@ class RaftStop(HostWideModule):
         stopping the other nodes.
         """
         return self.control.look() if self.control.guarded else self.control.view
+
+    def inject_fault(
+        self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
+    ) -> Result:
+        """Stop the selected nodes, or the proxies."""
+        if arguments["node"] == PROXIES and PROXIES not in view.nodes:
+            kills = arguments.get("signal", "KILL") == "KILL"
+            return fail_proxies(self.control, context, kills=kills)
+        return super().inject_fault(view, arguments, context)
 
     def inject_across_clusters(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
         """Stop nodes that can belong to several clusters, as for `node: zone NAME`.
