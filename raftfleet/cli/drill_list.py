@@ -78,7 +78,7 @@ _SUMMARIES: Final = {
         "host-reset-all": "hard-reset all hosts at the same time",
         "host-loss": "lose a host, with its nodes and proxies",
         "zone-loss": "lose a zone, with its nodes and proxies",
-        "lose-proxy": "kill each proxy that has a standby",
+        "lose-proxy": "stop each proxy that has a standby",
         "control-plane": "kill a host's kubelet and static pods",
     },
     "Coordinator (DCS)": {

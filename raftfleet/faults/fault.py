@@ -1,6 +1,6 @@
 """The `Fault` protocol, and the functions that inject, list and undo faults."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import partial
 from typing import ClassVar, Protocol
 
@@ -164,7 +164,7 @@ def undo(
         ]
         for kind in _KINDS
     }
-    steps = [partial(kind.undo, control, nodes) for kind, nodes in faults.items()]
+    steps: list[Callable[[], None]] = [partial(kind.undo, control, faults[kind]) for kind in faults]
     # A DCS member cannot start on a host that is still partitioned.
     others, network = control.other_clusters, _KINDS.index(Partition) + 1
     all_steps = [*steps[:network], others.restore_coordinators, *steps[network:], others.restore]

@@ -1,6 +1,6 @@
 """The fault that stops a proxy, or the keepalived that holds a virtual address."""
 
-from typing import ClassVar
+from typing import ClassVar, Final
 
 from raftfleet.cluster.hosts.host_faults import FaultPlan
 from raftfleet.domain.client_path import LOSE_PROXY
@@ -11,15 +11,18 @@ from .host_fault import HostFault, functions_of
 
 __all__ = ["LoseProxy"]
 
+_NOTE: Final = "the clients of a stopped proxy fail until they reach its standby"
+_MOVES: Final = ". The drill also stops the proxy on each host to which the virtual address moves, and does not move the address back"
+
 
 class LoseProxy(HostFault):
-    """A fault that kills or stops the systemd unit of a hop, and keeps it down. No node is affected."""
+    """A fault that stops the systemd unit of a hop, and keeps it down. No node is affected."""
 
     kind: ClassVar[str] = LOSE_PROXY
 
-    def __init__(self, hop: PathHop, *, kills: bool = True) -> None:
+    def __init__(self, hop: PathHop) -> None:
         super().__init__(())
-        self._hop, self._kills = hop, kills
+        self._hop = hop
 
     def missing(self, control: TaskControl) -> str:
         """Return why the hop cannot be stopped and started again, or "" if it can."""
@@ -30,13 +33,14 @@ class LoseProxy(HostFault):
     def plan(self, control: TaskControl) -> FaultPlan:
         """Return the shell script that stops the unit, and its inputs."""
         del control
-        hop, verb = self._hop, "kill" if self._kills else "stop"
+        hop = self._hop
         return FaultPlan(
             self.kind,
             self.kind,
             (hop.host,),
             functions_of("lose_proxy"),
-            {hop.host: {"proxy": hop.unit, "kills": "yes" * self._kills}},
-            does={hop.host: f"{verb} {hop.product} ({hop.unit}), and keep it down"},
-            summary=f"{verb} {hop.title}, and wait until the application works without it",
+            {hop.host: {"proxy": hop.unit}},
+            does={hop.host: f"stop {hop.product} ({hop.unit}), and keep it down"},
+            summary=f"stop {hop.title} until the application works without it",
+            note=_NOTE + _MOVES * bool(hop.addresses),
         )

@@ -1,5 +1,5 @@
-# Stops the unit $proxy, after killing its main process if $kills is set.
-# As in a real crash, systemd also stops the units that have BindsTo= on it. The undo starts those too.
+# Stops the unit $proxy, and keeps it down. A proxy that waits for its clients, as PgBouncer does, is killed after 2 s.
+# As in a real failure, systemd also stops the units that have BindsTo= on it. The undo starts those too.
 stopped=$state/stopped-$fault
 
 property() { systemctl show --property="$1" -- "$proxy" | cut -d = -f 2-; }
@@ -19,8 +19,8 @@ fault_inject() {
   for other in "$proxy" $(property BoundBy); do
     ! systemctl is-active --quiet -- "$other" || echo "$other"
   done >"$stopped" || return
-  [ -z "$kills" ] || systemctl kill --kill-who main --signal KILL -- "$proxy" || return
-  systemctl stop --no-block --job-mode=ignore-dependencies -- "$proxy"
+  systemctl stop --no-block --job-mode=ignore-dependencies -- "$proxy" || return
+  within 200 is_down || systemctl kill --signal KILL -- "$proxy"
 }
 
 fault_holds() { within 1000 is_down; }
@@ -29,6 +29,5 @@ fault_interference() { is_down || echo "$proxy was started again"; }
 
 fault_undo() {
   [ -s "$stopped" ] || return 0
-  systemctl reset-failed -- "$proxy" 2>/dev/null
-  xargs systemctl start -- <"$stopped" && systemctl is-active --quiet -- "$proxy" && rm -f "$stopped"
+  xargs systemctl start --no-block -- <"$stopped" && within 1500 systemctl is-active --quiet -- "$proxy" && rm -f "$stopped"
 }

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import Future, wait
-from typing import Final
+from typing import Any, Final
 
 from raftfleet.audit.proxies.hops import Hop, find_hops
 from raftfleet.audit.proxies.hosts import ProxyHost, read_proxies, with_units
@@ -43,7 +43,8 @@ def read_client_path(
     own |= {host.address for host in hosts.values()}
     proxies = {name: submit("proxies", _proxies, host) for name, host in hosts.items()}
     added = {name: submit("addresses", _addresses, host, own) for name, host in hosts.items()}
-    wait([*proxies.values(), *added.values()], _TIMEOUT)  # type: ignore[misc]
+    readings: list[Future[Any]] = [*proxies.values(), *added.values()]
+    wait(readings, _TIMEOUT)
     system, first = cluster.system, {n: host.name for host in hosts.values() for n in host.nodes}
     nodes = [node for node in cluster.nodes if hosts and system.ports(node)]
     ports = [client_port(system, node, node.name, first[node.name]) for node in nodes]
@@ -113,7 +114,6 @@ def client_path(
         hosts,
         tuple(sorted(map(path_hop, hops), key=lambda hop: hop.product == KEEPALIVED)),
         {address: leads_to(address) for address in holders},
-        holders,
         frozenset(
             port
             for route in routes

@@ -9,6 +9,7 @@ from raftfleet.errors import UnreachableError
 from raftfleet.transport import Command, Transport
 from raftfleet.util.record import Record
 from raftfleet.util.threads import submit
+lazy from raftfleet.domain.client_path import LeadsTo
 
 __all__ = ["ClientPath", "PathFinder", "PathHop", "PathHost", "additional_addresses"]
 
@@ -52,15 +53,13 @@ class ClientPath(Record, frozen=True):
     """One reading of the hosts.
 
     Attributes:
-        addresses: For each address that can be virtual, what it leads to (see `PathFound`).
-        holders: For each such address, the hosts that have it.
+        addresses: For each address that can be virtual, what it leads to.
         proxied_ports: The ports to which proxies on the nodes' hosts connect on other hosts.
     """
 
     hosts: Mapping[str, PathHost] = {}
     hops: tuple[PathHop, ...] = ()
-    addresses: Mapping[str, str] = {}
-    holders: Mapping[str, tuple[str, ...]] = {}
+    addresses: Mapping[str, LeadsTo] = {}
     proxied_ports: frozenset[int] = frozenset()
 
     def parts_on(self, hosts: Collection[str]) -> list[str]:

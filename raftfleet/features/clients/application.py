@@ -66,12 +66,17 @@ class Application:
         return {node: reason for node, reason in counter.unread.copy().items() if node in live}
 
     def await_writes_without(self, node: str, is_unavailable: Callable[[], bool]) -> None:
-        """Keep a failed node away until the application writes, because its return would hide a defect.
+        """Keep a failed node away until the application writes, because its return would hide a defect."""
+        if names := self.silent_without(node, is_unavailable):
+            self._missed[node] = names
+
+    def silent_without(self, part: str, is_unavailable: Callable[[], bool]) -> tuple[str, ...]:
+        """Wait for writes while a node or a proxy is down, and return the objects that have none.
 
         An application that writes nothing can be in a backoff, so it gets the recovery timeout once.
         """
         if not ((counter := self._counter) and self.paces):
-            return
+            return ()
         began = self._clock.monotonic()
 
         def silent() -> list[str]:
@@ -80,12 +85,11 @@ class Application:
 
         timeout = _PATIENCE if self._missed else self._timeout
         with self._recorder.waiting(
-            f"the application to write without {node}", timeout + _PATIENCE
+            f"the application to write without {part}", timeout + _PATIENCE
         ):
             self._wait(lambda: len(silent()) < len(self.paces), timeout)
             self._wait(lambda: not silent(), _PATIENCE * (len(silent()) < len(self.paces)))
-        if names := silent():
-            self._missed[node] = tuple(names)
+        return tuple(silent())
 
     def is_settled(self, since: float) -> bool:
         """Return whether further waiting would not change the result for the time after ``since``."""

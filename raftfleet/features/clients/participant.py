@@ -111,6 +111,11 @@ class DrillClients(Participant):
         self._control.waits.raise_if_interrupted()
         return ""
 
+    def await_proxy_failover(self, proxy: str) -> str:
+        """Keep a proxy down until the application writes."""
+        is_silent = bool(self._application.silent_without(proxy, lambda: True))
+        return "the application does not write" * is_silent
+
     def _await(
         self, waiting: Callable[[], Sequence[Client]], what: str, timeout: float
     ) -> Sequence[Client]:

@@ -1,6 +1,5 @@
 """Where the virtual addresses were during a drill, and whether the path failed over."""
 
-import math
 from collections.abc import Iterator, Sequence
 from typing import Final, Self
 
@@ -121,8 +120,6 @@ def _holdings(drill: DrillFacts, address: str) -> Iterator[Holding]:
             continue
         later = (r for r in readings[index:] if r.host == reading.host)
         ends = (Interval(r.since, r.t) for r in later if address not in (r.addresses or ()))
-        fault = max((lo for lo, _ in drill.disruptions if lo < reading.t), default=-math.inf)
-        delay = Interval(max(0.0, reading.since - fault), reading.t - fault)
         holders = _working_holders(drill, address, reading.t + _HANDOVER)
         yield Holding(
             address,
@@ -131,9 +128,17 @@ def _holdings(drill: DrillFacts, address: str) -> Iterator[Holding]:
             next(ends, None),
             drill.end,
             is_initial=not earlier,
-            delay=delay if earlier and fault >= drill.start else None,
+            delay=_delay(drill, reading) if earlier else None,
             is_shared=reading.host in holders and len(holders) > 1,
         )
+
+
+def _delay(drill: DrillFacts, reading: AddressesHeld) -> Interval | None:
+    """Return the time since the latest fault. A kill that accompanies another fault does not count."""
+    starts = [Interval(period.start, period.start) for period in drill.fault_periods]
+    starts += (fault.confirmed for fault in drill.faults if fault.confirmed)
+    fault = max((start for start in starts if start.lo < reading.t), default=None)
+    return fault and Interval(max(0.0, reading.since - fault.hi), reading.t - fault.lo)
 
 
 def _objects(drill: DrillFacts) -> list[ObjectWrites]:

@@ -72,19 +72,22 @@ class DrillPath(Participant):
 
     def _poll(self, host: PathHost, polls: Background) -> None:
         since = self._clock.monotonic()
-        while not polls.stopping:
+        while True:
             sent, held = self._clock.monotonic(), None
             with suppress(RaftfleetError):
                 addresses = additional_addresses(host.transport)
                 held = tuple(address for address in self._found.addresses if address in addresses)
+            if not polls.sleep(0):
+                return
             previous = self._held.get(host.name)
-            if not polls.stopping and (previous is None or previous.addresses != held):
+            if previous is None or previous.addresses != held:
                 reading = AddressesHeld(host=host.name, since=since, addresses=held)
                 self._held[host.name] = self._recorder.record(reading)
             if held is None and previous is None:
                 return  # it has never worked, and repeated logins can get the controller banned
             since = sent if held is not None else since
-            polls.sleep(_PERIOD)
+            if not polls.sleep(_PERIOD):
+                return
 
     def await_recovery(self, without: str = "") -> str:
         """Keep a node down until the addresses are on working hosts. The clients have had their time."""

@@ -1,4 +1,4 @@
-"""`node: proxies` of `raft_stop` and `raft_kill`: fail the proxies that have a standby, in turn."""
+"""`node: proxies` of `raft_stop`: stop the proxies that have a standby, in turn."""
 
 from typing import Final
 
@@ -21,7 +21,7 @@ NO_STANDBY: Final = Reason(
 )
 
 
-def fail_proxies(control: TaskControl, context: ModuleContext, *, kills: bool) -> Result:
+def fail_proxies(control: TaskControl, context: ModuleContext) -> Result:
     """Fail each hop until the application works without it. A hop without a failover ends the task."""
     if not (control.undoes_faults or context.check_mode) or control.limit is not None:
         raise TaskError(
@@ -30,7 +30,7 @@ def fail_proxies(control: TaskControl, context: ModuleContext, *, kills: bool) -
         )
     failed: list[PathHop] = []
     while hop := _next_hop(control, failed):
-        fault = LoseProxy(hop, kills=kills)
+        fault = LoseProxy(hop)
         result = inject_temporarily(control, [hop.host], fault, None, context)
         if not result.acted_on or context.check_mode:
             return result

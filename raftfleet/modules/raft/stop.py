@@ -64,8 +64,7 @@ class RaftStop(HostWideModule):
     ) -> Result:
         """Stop the selected nodes, or the proxies."""
         if arguments["node"] == PROXIES and PROXIES not in view.nodes:
-            kills = arguments.get("signal", "KILL") == "KILL"
-            return fail_proxies(self.control, context, kills=kills)
+            return fail_proxies(self.control, context)
         return super().inject_fault(view, arguments, context)
 
     def inject_across_clusters(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:
