@@ -71,6 +71,7 @@ nav:
           - guides/history.md
           - guides/application-clients.md
           - guides/endpoints.md
+          - guides/proxies.md
           - guides/messaging.md
           - guides/load.md
           - guides/clusters.md

@@ -1,8 +1,9 @@
 # Host loss: kill the nodes of all clusters on one host, including DCS members and Sentinels.
 #
-# Risk (high): kills the nodes of all clusters on one host.
+# Risk (high): kills the nodes on one host, and silences its proxies.
 #
-# The selected cluster must keep serving, and every affected cluster must recover afterwards.
+# The selected cluster must keep serving, and every affected cluster must recover afterwards. If the host has a proxy, or
+# the cluster has a virtual address, the host also drops all packets, so that these fail with it.
 #
 #   -e victim=follower          target the host of this node (default: leader)
 #   -e allow_quorum_loss=true   inject the fault even if a cluster would lose its quorum (default: false)

@@ -1,8 +1,9 @@
 # Zone loss: kill the nodes of all clusters in one zone (`raft_zone`), including DCS members and Sentinels.
 #
-# Risk (high): kills the nodes of all clusters in one zone.
+# Risk (high): kills the nodes in one zone, and silences its proxies.
 #
-# The selected cluster must keep serving, and every affected cluster must recover afterwards.
+# The selected cluster must keep serving, and every affected cluster must recover afterwards. If the zone has a proxy, or
+# the cluster has a virtual address, the hosts also drop all packets, so that these fail with them.
 #
 #   -e victim=follower          target the zone of this node (default: leader)
 #   -e zone=a                   target this zone instead

@@ -21,7 +21,7 @@ class RaftPartition(HostWideModule):
     """Drop the network traffic between the target nodes and other nodes.
 
     The firewall rules are installed on the target nodes' hosts and match only the product's ports.
-    SSH, clients and raftfleet are not affected. In a drill, the task fails if the fault would break
+    SSH, clients, proxies and raftfleet are not affected. In a drill, the task fails if the fault would break
     the quorum. If raftfleet is killed, the hosts undo the fault automatically.
 
     The rules are in an nftables table of their own. With `node: [n1, n2]` and `others: [n4, n5]`,
