@@ -113,7 +113,7 @@ def _working_holders(drill: DrillFacts, address: str, t: float) -> list[str]:
 
 
 def _holdings(drill: DrillFacts, address: str) -> Iterator[Holding]:
-    readings = drill.of(AddressesHeld)
+    readings = [reading for reading in drill.of(AddressesHeld) if reading.addresses is not None]
     for index, reading in enumerate(readings):
         earlier = [r.addresses or () for r in readings[:index] if r.host == reading.host]
         if address not in (reading.addresses or ()) or (earlier and address in earlier[-1]):
@@ -137,7 +137,8 @@ def _delay(drill: DrillFacts, reading: AddressesHeld) -> Interval | None:
     """Return the time since the latest fault. A kill that accompanies another fault does not count."""
     starts = [Interval(period.start, period.start) for period in drill.fault_periods]
     starts += (fault.confirmed for fault in drill.faults if fault.confirmed)
-    fault = max((start for start in starts if start.lo < reading.t), default=None)
+    earlier = (start for start in starts if start.lo < reading.t)
+    fault = max(earlier, key=lambda start: start.lo, default=None)
     return fault and Interval(max(0.0, reading.since - fault.hi), reading.t - fault.lo)
 
 

@@ -171,7 +171,7 @@ def test_a_proxy_stays_down_until_its_address_has_moved(moves_after: int, waited
     story, began = drill.story, drill.story.now
 
     def wait(_: object, seconds: float) -> None:
-        if story.let(seconds).now >= began + moves_after:
+        if story.let(max(seconds, 0.1)).now >= began + moves_after:
             participant._held["n1"] = AddressesHeld(host="n1", since=0, addresses=())
             participant._held["n2"] = AddressesHeld(host="n2", since=0, addresses=(VIP,))
 

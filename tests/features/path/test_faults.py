@@ -24,7 +24,7 @@ from raftfleet.faults.across_clusters import AcrossClusters
 from raftfleet.modules.raft.proxies import fail_proxies
 from raftfleet.playbook.module import Status
 from raftfleet.project.client_path import client_path
-from raftfleet.systems import find_system
+from raftfleet.systems import system_named
 from raftfleet.workload.participants import Participant, Participants
 from tests.faults.test_partition import node_at
 
@@ -68,7 +68,7 @@ def redundant(path: ClientPath) -> list[str]:
 
 def planned(path: ClientPath) -> DryRunControl:
     nodes = [node_at(name, at, raft_service="patroni") for name, at in NODES.items()]
-    control = DryRunControl(DryRunCluster(find_system("patroni"), nodes))
+    control = DryRunControl(DryRunCluster(system_named("patroni"), nodes))
     control.path, control.model.undoes_faults = PathFinder(lambda: path), True
     return control
 
