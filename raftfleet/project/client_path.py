@@ -11,6 +11,7 @@ from raftfleet.cluster.related.client_path import (
     ClientPath,
     PathHop,
     PathHost,
+    Proxy,
     additional_addresses,
 )
 from raftfleet.domain.client_path import KEEPALIVED, LeadsTo
@@ -114,6 +115,11 @@ def client_path(
         hosts,
         tuple(sorted(map(path_hop, hops), key=lambda hop: hop.product == KEEPALIVED)),
         {address: leads_to(address) for address in holders},
+        tuple(
+            Proxy(product, host.name, listener.address, listener.port, listener.log)
+            for host, product, listener, *_ in routes
+            if hosts[host.name].nodes and product != KEEPALIVED  # which has no sockets
+        ),
         frozenset(
             port
             for route in routes

@@ -161,6 +161,7 @@ class FeatureRuns(list[FeatureRun]):
     @contextmanager
     def watching(self, control: Control) -> Iterator[None]:
         """Let the features observe the cluster during the `with` block."""
+        control.path.refresh()
         with ExitStack() as stack:
             for feature in self:
                 stack.enter_context(feature.watching(control))

@@ -11,7 +11,7 @@ from raftfleet.util.record import Record
 from raftfleet.util.threads import submit
 lazy from raftfleet.domain.client_path import LeadsTo
 
-__all__ = ["ClientPath", "PathFinder", "PathHop", "PathHost", "additional_addresses"]
+__all__ = ["ClientPath", "PathFinder", "PathHop", "PathHost", "Proxy", "additional_addresses"]
 
 _TIMEOUT: Final = 5.0
 _LIST: Final = "PATH=$PATH:/usr/sbin:/sbin; ip -o address show scope global"
@@ -49,17 +49,34 @@ class PathHop(Record, frozen=True):
         return f"{self.product} on {self.host}"
 
 
+class Proxy(Record, frozen=True):
+    """A listener on the host of ``node``. ``address`` is "" if it is bound to all addresses."""
+
+    product: str
+    node: str
+    address: str
+    port: int
+    log: str = ""
+
+    @property
+    def label(self) -> str:
+        """The name under which its traffic and its rejections are recorded, in place of a node's."""
+        return f"{self.product} on {self.node}"
+
+
 class ClientPath(Record, frozen=True):
     """One reading of the hosts.
 
     Attributes:
         addresses: For each address that can be virtual, what it leads to.
+        proxies: The listeners on the nodes' hosts that lead to a node.
         proxied_ports: The ports to which proxies on the nodes' hosts connect on other hosts.
     """
 
     hosts: Mapping[str, PathHost] = {}
     hops: tuple[PathHop, ...] = ()
     addresses: Mapping[str, LeadsTo] = {}
+    proxies: tuple[Proxy, ...] = ()
     proxied_ports: frozenset[int] = frozenset()
 
     def parts_on(self, hosts: Collection[str]) -> list[str]:

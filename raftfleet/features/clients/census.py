@@ -2,26 +2,25 @@
 
 import logging
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
 from typing import Final
 
 from raftfleet.cluster.api.settings import api_settings_of
 from raftfleet.errors import RaftfleetError
-from raftfleet.project.proxy_hosts import proxy_hosts
 from raftfleet.systems import system_names
 from raftfleet.systems.described.client_writes import ClientWrites
 from raftfleet.systems.protocol import AccessError, ClientSession, Node, System
 from raftfleet.util.addresses import is_ip_address, is_loopback
-from raftfleet.util.threads import parallel_dict, submit
+from raftfleet.util.threads import parallel_dict
 from raftfleet.util.waiting import sleep, wait_until
 lazy from raftfleet.cluster import Cluster
+lazy from raftfleet.cluster.related.client_path import Proxy
 lazy from raftfleet.session.feature_run import RunContext
 
 from .domain.rejections import LOCAL, READ_ONLY
 from .events import Client, ClientsFound, Span
-from .proxies import find_proxies
 from .settings import Settings, address_of, controller_addresses, inventory_names, own_client_hosts
 from .sockets import Activity, SocketWatcher
 
@@ -48,7 +47,13 @@ class Census:
     The other processes on the nodes' hosts can be clients, and so can the clients of a proxy there.
     """
 
-    def __init__(self, run: RunContext, cluster: Cluster, settings: Settings) -> None:
+    def __init__(
+        self,
+        run: RunContext,
+        cluster: Cluster,
+        settings: Settings,
+        proxies: Callable[[], Sequence[Proxy]],
+    ) -> None:
         self._run, self._cluster, self._settings = run, cluster, settings
         self._own_hosts = self._addresses_of(own_client_hosts(run.fleet))
         self._nodes = {node.identity.address for node in cluster.nodes}
@@ -69,8 +74,7 @@ class Census:
             "ignored": sorted(ignored | (self._controller if self._controller_is_ours else set())),
             "names": sorted(names)[:_MOST_NAMES],
         }
-        hosts = proxy_hosts(run.fleet, cluster, run.connections.unconnected)
-        self.proxies = submit("proxies", find_proxies, cluster, hosts).result
+        self.proxies = proxies
         first = {node.identity.machine: node.name for node in reversed(cluster.nodes)}
         self._has_one_host = len(first) == 1
         suffixes = {

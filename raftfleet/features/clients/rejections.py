@@ -9,9 +9,10 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.systems.protocol import AccessError, Rejections
 from raftfleet.util.threads import parallel_map
 lazy from raftfleet.cluster import Cluster
+lazy from raftfleet.cluster.related.client_path import Proxy
 
 from .events import Rejection
-from .proxies import Proxy, pooler_errors
+from .proxies import pooler_errors
 
 __all__ = ["RejectionCounter"]
 

@@ -55,7 +55,10 @@ class ClientsRun(FeatureRun):
         # A drill that was refused for this reason has no finding of its own.
         if not self._is_halted and (journal := self.run.recorder.journal()).of(ClientsFollowed):
             self._is_halted = self.run.is_unproven(journal, "clients-recover")
-        census = self._census = Census(self.run, control.cluster, self._settings)
+        path = control.path
+        census = self._census = Census(
+            self.run, control.cluster, self._settings, lambda: path.get().proxies
+        )
         try:
             yield
         finally:

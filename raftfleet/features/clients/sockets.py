@@ -14,12 +14,12 @@ from raftfleet.cluster.hosts.host_shell import HostShell, plain
 from raftfleet.errors import RaftfleetError
 from raftfleet.util.addresses import is_loopback
 from raftfleet.util.background import Background
+lazy from raftfleet.cluster.related.client_path import Proxy
 lazy from raftfleet.transport.protocol import Stream
 lazy from raftfleet.util.clock import Clock
 
 from .domain.rejections import LOCAL
 from .events import Span
-lazy from .proxies import Proxy
 
 __all__ = ["Activity", "HostReport", "NodeSockets", "SocketWatcher"]
 

@@ -199,5 +199,5 @@ def _proxy_loss(drill: DrillFacts, wait: PathAwaited) -> ProxyLoss:
     gaps = (gap for each in objects for gap in each.gaps)
     outage = longest_of(g.length for g in gaps if g.end.lo > began and g.start.hi < wait.t)
     has_endpoint = any(not endpoint.standard for endpoint in drill.result(Endpoints).clients)
-    is_examined = bool(objects or has_endpoint or wait.addresses)
+    is_examined = bool(objects or has_endpoint or (wait.addresses and drill.of(AddressesHeld)))
     return ProxyLoss(wait.without, outage, bool(objects), is_examined)

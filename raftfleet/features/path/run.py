@@ -27,12 +27,6 @@ _FIRST_READING: Final = 5.0
 class PathRun(FeatureRun):
     """Follows the path in every drill and observation."""
 
-    @contextmanager
-    def watching(self, control: Control) -> Iterator[None]:
-        """Read the path again, while the cluster is being checked."""
-        control.path.refresh()
-        yield
-
     def join(self, control: Control, drill: Declaration) -> Participant | None:
         """Return the observer of the path."""
         del drill

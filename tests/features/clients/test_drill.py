@@ -35,7 +35,7 @@ from raftfleet.judge.verdict.certain import is_unproven
 from raftfleet.systems.protocol import ClientSession, Rejections
 from raftfleet.testing.journal import Story
 from raftfleet.transport import Exited
-lazy from raftfleet.features.clients.proxies import Proxy
+lazy from raftfleet.cluster.related.client_path import Proxy
 
 APP, SENTINEL, CONTROLLER, NODE_HOST = (f"192.0.2.{last}" for last in range(1, 5))
 TICK = 0.25
@@ -67,8 +67,6 @@ class World:
         self.rejected = Counter[str]()
         self.pooler_log: list[str] = []
         monkeypatch.setattr(SocketWatcher, "start", lambda *_: None)
-        monkeypatch.setattr(census_module, "proxy_hosts", lambda *_: [])
-        monkeypatch.setattr(census_module, "find_proxies", lambda *_: proxies)
         monkeypatch.setattr(Census, "_own_processes", lambda _: ())
         monkeypatch.setattr(Census, "_published_ports", lambda *_: {})
         monkeypatch.setattr(census_module, "inventory_names", lambda _: {APP: "app1"})
@@ -117,7 +115,7 @@ class World:
             waits=SimpleNamespace(raise_if_interrupted=lambda: None),
         )
         drill: Any = SimpleNamespace(leaves="up")
-        census = Census(run, cluster, settings or Settings())
+        census = Census(run, cluster, settings or Settings(), lambda: proxies)
         self.watcher = census.watcher
         for sockets in self.watcher.nodes.values():
             host = {"addresses": [NODE_HOST], "login_from": CONTROLLER}

@@ -1,16 +1,8 @@
 """The clients that run on the nodes' hosts, or that connect to a proxy there."""
 
-from types import SimpleNamespace
-from typing import Any
-
 import pytest
 
-from raftfleet.audit.proxies.hosts import ProxyHost
-from raftfleet.audit.proxies.listeners import Listener
-from raftfleet.audit.proxies.routes import ClientPort
-from raftfleet.errors import UnreachableError
-from raftfleet.features.clients import proxies
-from raftfleet.features.clients.proxies import Proxy, find_proxies
+from raftfleet.cluster.related.client_path import Proxy
 from raftfleet.features.clients.result import ApplicationClients
 from raftfleet.features.clients.settings import Settings
 from raftfleet.judge.verdict import Severity
@@ -68,25 +60,3 @@ def test_a_failure_quotes_a_new_error_of_the_pooler(monkeypatch, before, severit
     quotation = "PgBouncer on n2 rejects it: SASL authentication failed"
     assert severities(drill) == [severity]
     assert any(quotation in finding.message for finding in drill.findings) == (not before)
-
-
-def test_only_the_listeners_that_lead_to_a_node_are_followed(monkeypatch) -> None:
-    listeners = {
-        "HAProxy": (
-            Listener("db", "192.0.2.200", 5000, (("n1", 6432),)),
-            Listener("web", "", 80, (("n1", 8080),)),
-        ),
-        "PgBouncer": (Listener("pgbouncer", "", 6432, (("localhost", 5432),), log="/pooler.log"),),
-        "keepalived": (Listener("virtual_server", "192.0.2.201", 5432, (("n1", 5432),)),),
-    }
-
-    def read(name: str, *_: object) -> ProxyHost:
-        if name == "n2":
-            raise UnreachableError("n2 is down")
-        return ProxyHost(name, name, frozenset([name]), listeners)
-
-    monkeypatch.setattr(proxies, "read_proxies", read)
-    monkeypatch.setattr(proxies, "client_port", lambda _, __, n, host: ClientPort(n, host, 5432))
-    nodes: Any = [SimpleNamespace(name=n, nodes=(n,), address=n, transport=0) for n in ("n1", "n2")]
-    cluster: Any = SimpleNamespace(nodes=nodes, system=SimpleNamespace(ports=lambda _: [5432]))
-    assert find_proxies(cluster, nodes) == [Proxy("HAProxy", "n1", "192.0.2.200", 5000), POOLERS[0]]

@@ -8,7 +8,7 @@ from unittest.mock import ANY
 import pytest
 
 from raftfleet.cluster.api.helper_session import program_for_hosts
-from raftfleet.features.clients.proxies import Proxy
+from raftfleet.cluster.related.client_path import Proxy
 from raftfleet.features.clients.sockets import SocketWatcher
 from raftfleet.util.clock import SystemClock
 

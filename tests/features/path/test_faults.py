@@ -13,12 +13,14 @@ from raftfleet.cluster.related.client_path import (
     ClientPath,
     PathFinder,
     PathHost,
+    Proxy,
     additional_addresses,
 )
 from raftfleet.cluster.related.topology import Placement
 from raftfleet.domain.client_path import LeadsTo
 from raftfleet.drills.plan.control import DryRunControl
 from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
+from raftfleet.drills.plan.other_clusters import DryRunOtherClusters
 from raftfleet.faults import Partition, undo
 from raftfleet.faults.across_clusters import AcrossClusters
 from raftfleet.modules.raft.proxies import fail_proxies
@@ -30,7 +32,7 @@ from tests.faults.test_partition import node_at
 
 VIP = "203.0.113.200"
 NODES = {f"n{number}": f"203.0.113.{number}" for number in (1, 2, 3)}
-NO_TRANSPORT: Any = None
+UNUSED: Any = None
 
 
 def service(program: str) -> Service:
@@ -57,7 +59,7 @@ def read(
     proxies = [ProxyHost(name, at, frozenset([at]), listeners) for name, at in NODES.items()]
     held: Any = {name: {at: None} for name, at in NODES.items()}
     held[holder][VIP] = {used} - {0}
-    hosts = {name: PathHost(name, at, NO_TRANSPORT, (name,)) for name, at in NODES.items()}
+    hosts = {name: PathHost(name, at, UNUSED, (name,)) for name, at in NODES.items()}
     network = Network(proxies, [ClientPort(name, name, 5432) for name in NODES])
     return client_path(hosts | more, network, held, {5432})
 
@@ -104,6 +106,13 @@ def test_only_a_hop_with_clients_and_a_standby_is_stopped(layout, leads_to, hops
     assert (path.addresses, redundant(path)) == ({VIP: leads_to}, hops)
 
 
+def test_only_the_listeners_that_accept_clients_are_followed() -> None:
+    assert read().proxies[:2] == (
+        Proxy("HAProxy", "n1", VIP, 5000),
+        Proxy("PgBouncer", "n1", "", 6432),
+    )
+
+
 def test_both_sides_of_a_partition_spare_the_health_checks() -> None:
     plan = Partition(["n1"], ["n2", "n3"], "out").plan(planned(read()))
     assert (plan.targets, plan.hosts) == (("n1",), (*NODES,))
@@ -122,6 +131,7 @@ def test_a_partition_that_no_proxy_crosses_changes_only_the_target(programs: str
 
 def lose(path: ClientPath, selection: str, signal: str = "KILL") -> DryRunControl:
     control = planned(path)
+    control.other_clusters = DryRunOtherClusters(control, "", UNUSED, UNUSED)
     placements = [Placement("", "n1", f"{NODES['n1']}:22", "a")]
     AcrossClusters(control, placements, selection).stop(signal, 10)
     return control
@@ -139,7 +149,7 @@ def test_a_lost_host_is_silenced_first_and_only_if_it_is_on_the_path() -> None:
 
 
 def test_a_lost_zone_includes_its_dedicated_proxy_hosts() -> None:
-    hosts = {f"lb-{z}": PathHost(f"lb-{z}", "203.0.113.9", NO_TRANSPORT, zone=z) for z in "ab"}
+    hosts = {f"lb-{z}": PathHost(f"lb-{z}", "203.0.113.9", UNUSED, zone=z) for z in "ab"}
     assert lose(read(**hosts), "zone a").host_faults.whole_hosts == ["n1", "lb-a"]
     assert lose(read(**hosts), "host of n1").host_faults.whole_hosts == ["n1"]
 
@@ -147,7 +157,7 @@ def test_a_lost_zone_includes_its_dedicated_proxy_hosts() -> None:
 @pytest.mark.parametrize(
     ("holders", "problem", "expected"),
     [
-        ("n1 n3 n1 n2", "", ["HAProxy on n1", "HAProxy on n3", "keepalived on n1", "HAProxy on n2"]),
+        ("n1 n3 n1", "", ["HAProxy on n1", "HAProxy on n3", "keepalived on n1"]),
         ("n1 n1", "it has not moved", ["HAProxy on n1"]),
     ],
 )

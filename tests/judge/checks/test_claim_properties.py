@@ -16,6 +16,7 @@ from raftfleet.domain.values import RetentionLimit, Role
 from raftfleet.features.alerts.events import AlertPolled
 from raftfleet.features.clients.events import ClientsFollowed
 from raftfleet.features.messaging import events as messaging
+from raftfleet.features.path.events import AddressesHeld
 from raftfleet.features.watches.events import WatchReceived
 from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
@@ -27,6 +28,7 @@ from tests.features.alerts.test_checks import journal as alerted
 from tests.features.clients.test_checks import FOLLOWS
 from tests.features.clients.test_checks import drill as with_clients
 from tests.features.messaging.story import ACKS_1, MessagingStory, drill
+from tests.features.path.test_drill import Drill
 from tests.features.procedure.observed_story import ObservedStory
 from tests.features.procedure.test_restore import restored
 from tests.features.recovery.test_checks import crashed
@@ -82,6 +84,7 @@ BUILDERS: dict[str, Callable[[], Journal]] = {
     "messaging": lambda: MessagingStory().works().end(),
     "alerts": lambda: alerted(".(.pF)F."),
     "clients": lambda: with_clients(FOLLOWS),
+    "path": lambda: Drill().fault("blackhole").has("n2", True).end(writes=True),
     "upgrade": lambda: upgrade(told(), "n2", "1.1").end().journal(),
     "recovery": lambda: crashed().end().journal(),
     "restore": lambda: restored(range(50)).journal,
@@ -122,6 +125,7 @@ EVIDENCE: list[tuple[str, Any, str]] = [
     ("messaging", messaging.MessagingAwaited, "message-flow"),
     ("alerts", AlertPolled, "alerts"),
     ("clients", ClientsFollowed, "clients-recover"),
+    ("path", AddressesHeld, "path-fails-over"),
     ("upgrade", ev.NodeVersion, "upgraded"),
     ("upgrade", ev.UpgradeEnded, "upgraded"),
     ("recovery", ev.ReturnAwaited, "returns-unassisted"),
