@@ -10,6 +10,7 @@ lazy from raftfleet.cluster import TaskControl
 from .cpu_load import CpuLoad
 from .disk import Disk
 from .fill_disk import FillDisk
+from .lose_proxy import LoseProxy
 from .lose_store import LoseStore
 from .pause import Pause
 from .power_off import PowerOff
@@ -19,10 +20,11 @@ from .stop import Stop
 
 __all__ = ["disruption_of", "watchdog_resets"]
 
-_WHOLE_HOST: Final = (CpuLoad, FillDisk, LoseStore, PowerOff, Reboot, ResetHost)
+_WHOLE_HOST: Final = (CpuLoad, FillDisk, LoseProxy, LoseStore, PowerOff, Reboot, ResetHost)
 """The faults that act on a resource of the host, and not only on a node's processes and ports."""
 _RISKS: Final = {
     FillDisk: (DAMAGE_DATA, "fill the disk of {}, which can damage its data"),
+    LoseProxy: ("", "stop a proxy"),
     PowerOff: (DAMAGE_DATA, "discard the unsynced data of {}"),
     Reboot: (RESET_HOSTS, "reboot the host of {}"),
     ResetHost: (RESET_HOSTS, "reset the host of {}"),

@@ -78,7 +78,7 @@ def test_a_zone_is_partitioned_once_per_host(planner: Planner) -> None:
     printed = planner.plan(THREE_ZONES, "zone-partition", "--cluster", "db")
     outside = r"198\.51\.100\.4, 198\.51\.100\.3, 198\.51\.100\.5$"
     assert targets(printed, f"partition its host.* from {outside}") == ["d2 (store)", "p1"]
-    assert targets(printed, "undo the partition") == ["d2 (store)", "p1"]
+    assert targets(printed, "undo the partition") == ["p1", "d2 (store)"]
 
 
 @pytest.mark.parametrize("drill", ["zone-loss", "zone-partition"])

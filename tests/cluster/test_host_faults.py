@@ -51,6 +51,7 @@ class Hosts:
         self.nodes: dict[str, Node] = {}
         self.cluster = SimpleNamespace(
             recorder=recorder,
+            names=NODES,
             lock=None,
             remember_led=lambda _: None,
             restarts=SimpleNamespace(before_stop=lambda *_, **__: None),
@@ -230,6 +231,7 @@ def active_fault(bench: Bench, functions: str) -> tuple[HostFaults, FaultPlan, i
     process.start()
     cluster = SimpleNamespace(
         recorder=bench.recorder,
+        names=NODES,
         clock=bench.clock,
         lock=None,
         process=lambda _: process,

@@ -8,6 +8,7 @@ from typing import Any, cast
 import pytest
 
 from raftfleet.cluster.inspection.node_network import Listener, NodeNetwork
+from raftfleet.cluster.related.client_path import PathFinder
 from raftfleet.domain.values import Chooser, NodeIdentity, Port, Votes
 from raftfleet.errors import ForwardingError, PrerequisiteError, UnreachableError
 from raftfleet.faults import Partition, SlowLink
@@ -23,6 +24,7 @@ class Links:
     """Two fake hosts that can connect to each other until they are partitioned."""
 
     other_clusters = SimpleNamespace(is_real=True, coordinators=())
+    path, limit = PathFinder(), None
 
     def __init__(self, *, cuts: bool) -> None:
         self.open, self.cuts = True, cuts
@@ -59,7 +61,7 @@ class Hosts:
     A node's variable `ports` holds its configured ports.
     """
 
-    other_clusters = Links.other_clusters
+    other_clusters, path, limit = Links.other_clusters, Links.path, None
 
     def __init__(self, *nodes: tuple[Node, NodeNetwork], votes: Votes | None = None) -> None:
         self.nodes = [node for node, _ in nodes]

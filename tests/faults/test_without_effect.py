@@ -7,6 +7,7 @@ from typing import cast
 import pytest
 
 from raftfleet.cluster.consent import Unrestricted
+from raftfleet.cluster.related.client_path import PathHop
 from raftfleet.domain.values import Chooser, NodeIdentity, Port, Votes
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import ExitCode
@@ -29,6 +30,7 @@ from raftfleet.faults import (
 )
 from raftfleet.faults.fault import _KINDS
 from raftfleet.faults.link_fault import LinkFault
+from raftfleet.faults.lose_proxy import LoseProxy
 from raftfleet.judge.verdict import judge
 from raftfleet.modules.raft.for_a_while import inject_temporarily
 from raftfleet.playbook.module import ModuleContext, Status
@@ -52,6 +54,7 @@ FAULTS: dict[str, Fault] = {
         ClockJump(["n1"], 60),
         KillProcess(["n1"]),
         PowerOff(["n1"]),
+        LoseProxy(PathHop("HAProxy", "n1", "haproxy.service")),
     )
 }
 """The faults that host scripts inject, by kind."""
@@ -61,7 +64,7 @@ CONTEXT = cast("ModuleContext", SimpleNamespace(check_mode=False, progress=lambd
 class Idle(Scene):
     """A cluster on whose hosts faults are injected without an error, and without an effect."""
 
-    consent = Unrestricted()
+    consent, path, limit = Unrestricted(), Links.path, None
 
     def __init__(self, **replies: str) -> None:
         super().__init__()
