@@ -80,6 +80,7 @@ class HostPartition(HostFault):
             ),
             rights=("network",),
             whole_host=True,
+            also_on=self.hosts[len(self.targets) :],
             note=self._note(control),
         )
 

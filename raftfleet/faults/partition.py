@@ -52,6 +52,7 @@ class Partition(LinkFault):
             self.peers,
             lambda: all_blocked(control, self.probes),
             rights=("network",),
+            also_on=tuple(node for node in variables if node not in self.targets),
             note=f"the partition cuts only the nodes' own protocol, and spares {parts}"
             * bool(parts),
         )

@@ -58,8 +58,7 @@ class FaultPlan(Record, frozen=True):
             prerequisite), ``fault_inject``, ``fault_holds`` (tests whether the fault is in effect)
             and ``fault_undo`` (must be idempotent). If the fault can be ended from outside, it also
             defines ``fault_interference`` (see `on_host/fault.sh`).
-        variables: The shell variables for these functions, by target node. The script also runs on
-            the host of each further key, which names a node or a host of the `ClientPath`.
+        variables: The shell variables for these functions, for each of the `hosts`.
         peers: The nodes from which the targets are partitioned.
         in_effect: A callback that checks from outside the hosts that the fault took effect.
         does: The text that `--plan` prints for each target instead of ``shown``.
@@ -75,6 +74,7 @@ class FaultPlan(Record, frozen=True):
             variables of `NodeProcess.start_again`, and the logs are collected beforehand.
         reboots: The signal with which a reboot of the hosts ends the nodes, or "" without a reboot.
         whole_host: Whether the fault also disrupts the other clusters on the hosts. A reboot does.
+        also_on: The further nodes, or hosts of the `ClientPath`, whose hosts run the script.
         summary: The step in the outline of `--plan`, if ``shown`` does not describe it.
         note: What `--plan` states about the fault's effect on proxies and virtual addresses.
     """
@@ -94,13 +94,14 @@ class FaultPlan(Record, frozen=True):
     concurrently: bool = False
     reboots: str = ""
     whole_host: bool = False
+    also_on: tuple[str, ...] = ()
     summary: str = ""
     note: str = ""
 
     @property
     def hosts(self) -> tuple[str, ...]:
         """The targets, and then the further hosts that run the script."""
-        return tuple(dict.fromkeys((*self.targets, *self.variables)))
+        return (*self.targets, *self.also_on)
 
 
 class HostFaults:
@@ -192,7 +193,7 @@ class HostFaults:
                 peers=plan.peers,
                 clock_ahead=plan.clock_ahead,
                 settings=dict(plan.settings),
-                also_on=tuple(host for host in plan.hosts if host not in plan.targets),
+                also_on=plan.also_on,
             )
         )
         injected_at: dict[str, Interval] = {}
