@@ -189,6 +189,8 @@ def _report_privileges(
     privilege prevents the drill and yields TASK_FAILED.
     """
     missing = session.preflight.privileges_missing_for(playbooks)
+    if names := ", ".join(session.preflight.nodes_with_root_scripts(playbooks)):
+        say(f"note: on {names}, sudo permits all commands, so raftfleet's scripts run as root")
     for privilege in missing:
         reading = privilege.use == "read"
         say(f"{'warning' if reading else 'blocker'}: {privilege}")

@@ -49,8 +49,8 @@ class UnknownClaim(_Outcome, frozen=True, tag="unknown"):
     Attributes:
         comparison: Whether reports describe it as "not compared" instead of "not tested".
         minor: Whether only the detailed reports list it. That suits a claim that another line of
-            the verdict reports already, that concerns an event that did not occur, or that can
-            never be tested on this product or in this drill.
+            the verdict reports already, that concerns an event that did not occur, that can
+            never be tested on this product or in this drill, or on which the user cannot act.
         scope: The drills that it concerns, if it does not concern a whole run.
     """
 

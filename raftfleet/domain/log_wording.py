@@ -9,6 +9,7 @@ from typing import Final
 __all__ = [
     "SYSLOG",
     "concerns_failover",
+    "concerns_own_request",
     "describes_error",
     "is_exit_notice",
     "is_notable_error",
@@ -28,10 +29,13 @@ _ROOT_CAUSE: Final = re.compile(
     r"noauth|wrongpass|noperm|unauthori[sz]ed|auth\w* (?:failed|failure|required|violation|error)"
     r"|(?:access|permission) denied|not permitted|x509|(?:bad|expired|unknown) certificate"
     r"|no space|read-only file system|input/output error|no such file|too many open files"
-    r"|out ?of ?memory|address already in use|corrupt|mismatch|\bpanic|(?<!\.)assertion"
+    r"|out ?of ?memory|address already in use|(?<!might be )corrupt|mismatch|\bpanic|(?<!\.)assertion"
     r"|pg_hba\.conf(?: entry| rejects|-)|too many (?:clients|connections)|connection slots are reserved"
     r"|leaving (?:the )?listener thread|error writing next dynamic config"
+    r"|resolve hostname|\+tilt|failover-abort|space exceeded|nospace"
 )
+# The names of all test data contain "raftfleet". A directory of that name is not test data.
+_OWN_REQUEST: Final = re.compile(r"raftfleet(?![\w.-]*/)|due to user request|by subject mismatch")
 _NO_FAILURE: Final = re.compile(r"\b(?:0|no) (?:\w+ )?(?:failed|failures?|errors?)\b")
 _FAILURE: Final = re.compile(
     r"\b(?:error|fail(?:ed|ure|s)?|fatal|cannot|can't|could not|unable to|abort(?:ed|ing)"
@@ -40,6 +44,7 @@ _FAILURE: Final = re.compile(
 _LOST_CONNECTION: Final = re.compile(
     r"connection (?:\w+ )?(?:refused|reset|lost|closed)|broken pipe|no route to host|unreachable"
     r"|timed? ?out|deadline exceeded|\beof\b|send to peer failed|closed the socket"
+    r"|unable to connect|connection to .* failed"
 )
 _EXIT_NOTICE: Final = re.compile(
     r"(?:unexpected exception, )?(?:exiting|aborting|terminating|shutting down)"
@@ -138,6 +143,11 @@ def concerns_failover(message: str, *, connections: bool = True) -> bool:
         return False
     patterns = (_FAILOVER, _LOST_CONNECTION, _BROKEN_CONNECTION) if connections else (_FAILOVER,)
     return any(pattern.search(message.lower()) for pattern in patterns)
+
+
+def concerns_own_request(message: str) -> bool:
+    """Return whether a message is about test data, or about a request that a timeout has cancelled."""
+    return _OWN_REQUEST.search(message.lower()) is not None
 
 
 def unreachable_address(message: str) -> str:

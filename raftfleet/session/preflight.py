@@ -6,6 +6,7 @@ from raftfleet.domain.diagnosis import as_error, diagnoses_of
 from raftfleet.drills.preflight.privileges import (
     by_reason,
     find_watchdogs,
+    nodes_with_root_scripts,
     privileges_missing_for,
     unsupported_faults,
 )
@@ -103,6 +104,11 @@ class Preflight:
         if any(map(acts_on_cluster, playbooks)) and self._fleet.externally_managed:
             return privileges_missing_for(self._control(), playbooks)
         return []
+
+    def nodes_with_root_scripts(self, playbooks: Sequence[Playbook]) -> list[str]:
+        """Return the nodes on whose hosts the playbooks would run raftfleet's scripts as root."""
+        is_external = any(map(acts_on_cluster, playbooks)) and self._fleet.externally_managed
+        return nodes_with_root_scripts(self._control()) if is_external else []
 
     def unsupported_faults(self, playbooks: Sequence[Playbook]) -> Mapping[tuple[str, str], str]:
         """Return a mapping from (fault kind, node) to the reason why that fault cannot be injected.

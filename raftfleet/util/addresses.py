@@ -2,9 +2,18 @@
 
 import ipaddress
 import re
+import socket
+from contextlib import suppress
 from typing import Final
 
-__all__ = ["bracketed", "host_port", "is_ip_address", "is_loopback", "is_unspecified"]
+__all__ = [
+    "bracketed",
+    "controller_addresses",
+    "host_port",
+    "is_ip_address",
+    "is_loopback",
+    "is_unspecified",
+]
 
 _OTHER_LOOPBACK: Final = re.compile(r"localhost|127(\.\d+){1,3}", re.IGNORECASE)
 """The forms that resolvers accept and `ipaddress` does not, such as `127.1`."""
@@ -43,3 +52,15 @@ def _parsed(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
         return ipaddress.ip_address(text)
     except ValueError:
         return None
+
+
+def controller_addresses(nodes: set[str]) -> set[str]:
+    """Return the addresses from which this machine would connect to these IP addresses."""
+    addresses = set()
+    for node in nodes:
+        family = socket.AF_INET6 if ":" in node else socket.AF_INET
+        # Connecting a UDP socket only selects a route. It sends nothing.
+        with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
+            probe.connect((node, 9))
+            addresses.add(probe.getsockname()[0])
+    return addresses

@@ -84,7 +84,7 @@ def test_a_drill_works_and_leaks_no_secret(protected: Fleet) -> None:
     assert any(line.startswith(b"sudo\0-S") for line in sampled.result())
     assert not any(map(has_secret, sampled.result()))
     assert not has_secret(output.text.encode())
-    assert "raftfleet's scripts run as root" in output.unwrapped
+    assert "raftfleet's scripts run as root" not in output.unwrapped
     assert "--vault-password-file" in output.text.partition("again  ")[2]
     files = [path for path in protected.folder.rglob("*") if path.is_file()]
     assert [path.name for path in files if has_secret(path.read_bytes())] == ["vault-password"]

@@ -6,11 +6,12 @@ Users' data is masked as soon as it is downloaded, so log rules and stored copie
 """
 
 import os
+import re
 import threading
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
-from functools import cache
+from functools import cache, cached_property
 from itertools import islice
 from pathlib import PurePosixPath
 
@@ -20,13 +21,13 @@ from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.process.node_process import CONSOLE
 from raftfleet.cluster.supervisors.external import ExternalSupervisor, OutputLine
 from raftfleet.domain.log_rules import LogVerdict
-from raftfleet.domain.log_wording import is_notable_error
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.journal import Recorder
 from raftfleet.journal import events as ev
 from raftfleet.systems.log_tally import Line
 from raftfleet.systems.log_values import mask_values
 from raftfleet.systems.protocol import OUTPUT, System
+from raftfleet.util.addresses import controller_addresses, is_ip_address, is_loopback
 from raftfleet.util.clock import Deadline, SystemClock
 from raftfleet.util.redaction import mask_concealed
 from raftfleet.util.sizes import format_size
@@ -44,6 +45,7 @@ from .log_settings import max_log_size
 __all__ = ["NodeLogs", "earlier_errors_of"]
 
 _TIMEOUT = 10.0
+_ADDRESS = re.compile(r"\d+(?:\.\d+){3}|[0-9a-f]+(?::[0-9a-f]*){2,7}")
 _LARGE = 1_000_000
 """The bytes of new log lines above which the terminal shows that they are being collected."""
 _LATEST = 65536
@@ -71,6 +73,7 @@ class NodeLogs:
         self._system = system
         self._recorder = recorder
         self._clocks = clocks
+        self._nodes = nodes
         self._parser = LogParser(shell, system, recorder, clocks, nodes)
         # `recent` runs in another thread, and a parser has the time zone of its current file.
         self._recent_parser = LogParser(shell, system, recorder, clocks, nodes)
@@ -278,7 +281,7 @@ class NodeLogs:
         return listing
 
     def earlier_errors(self) -> set[str]:
-        """Return the templates of the errors at the end of the log as it was at `remember`.
+        """Return the templates of the warnings and errors at the end of the log as it was at `remember`.
 
         A log that cannot be read has none.
         """
@@ -297,7 +300,7 @@ class NodeLogs:
                     path, start = self.node.home / file.path, max(0, old.size - _EARLIER)
                     text = self._download(path, start, old.size, _EARLIER, deadline).text
                     lines += self._parser.parse_file_lines(text.splitlines(keepends=True))
-        return {counted.template for counted in self._parser.tally(lines) if _is_unknown(counted)}
+        return {counted.template for counted in self._parser.tally(lines) if counted.examples}
 
     def collect(self, earlier_errors: Callable[[], Collection[str]] | None = None) -> None:
         """Fetch the node's new log lines and store them in the run directory.
@@ -307,7 +310,7 @@ class NodeLogs:
         missing and raises no error.
 
         ``earlier_errors`` replaces this node's own `earlier_errors`. It is called only if the node
-        has logged an error that matches no rule.
+        has logged a warning or an error that matches no rule.
         """
         if self._logs is None:
             reason = f"the adapter of {self._system.name} does not implement `logs`"
@@ -334,12 +337,25 @@ class NodeLogs:
             if self._output_supervisor:
                 self._fetch_output(self._output_supervisor, deadline)
             counts = list(self._parser.tally(self._lines))
-            has_errors = any(map(_is_unknown, counts))
+            has_errors = any(counted.examples and not counted.rule for counted in counts)
             earlier = (earlier_errors or self.earlier_errors)() if has_errors else ()
             for counted in counts:
-                self._recorder.record(replace(counted, logged_before=counted.template in earlier))
+                is_old, is_own = counted.template in earlier, self._names_controller(counted)
+                self._recorder.record(
+                    replace(counted, logged_before=is_old, names_controller=is_own)
+                )
         self._lines = []
         self._parser.collected = self._recorder.cluster_state.t
+
+    def _names_controller(self, counted: ev.LogTally) -> bool:
+        named = ({*_ADDRESS.findall(example)} & self._controller for example in counted.examples)
+        return bool(counted.examples) and all(named)
+
+    @cached_property
+    def _controller(self) -> set[str]:
+        """The addresses from which the controller reaches the nodes, unless they share a machine."""
+        addresses = {node.address for node in self._nodes if is_ip_address(node.address)}
+        return {own for own in controller_addresses(addresses) - addresses if not is_loopback(own)}
 
     @contextmanager
     def starting(self) -> Iterator[None]:
@@ -554,10 +570,6 @@ def earlier_errors_of(logs: Mapping[str, NodeLogs]) -> Callable[[], set[str]]:
             return read()
 
     return earlier_errors
-
-
-def _is_unknown(counted: ev.LogTally) -> bool:
-    return not counted.rule and is_notable_error(counted.level, counted.quotation)
 
 
 def _output_lines(supervisor: ExternalSupervisor, printed: bytes) -> list[OutputLine]:

@@ -54,6 +54,7 @@ class Problem(msgspec.Struct, frozen=True):
 
     ``explains`` marks the warning that quotes the most probable cause from the nodes' logs.
     ``abort_causes`` has each `Cause` of the abort, if the problem is that the drill was aborted.
+    ``is_repeat`` marks a symptom that an earlier problem states.
     """
 
     check: str
@@ -62,6 +63,7 @@ class Problem(msgspec.Struct, frozen=True):
     hint: str = ""
     explains: bool = False
     abort_causes: tuple[str, ...] = ()
+    is_repeat: bool = False
 
 
 class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):

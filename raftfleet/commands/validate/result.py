@@ -103,6 +103,7 @@ def attempt_result(journal: Journal, attempt: Attempt) -> AttemptResult:
             runnable(f.hint, results.argv, attempt.run),
             f.explains,
             f.abort_causes,
+            f.is_repeat,
         )
         for f in summary.look_at
     )

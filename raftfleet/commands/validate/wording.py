@@ -204,7 +204,8 @@ def _first_per_check(drill: DrillResult, severity: Severity) -> list[str]:
     """Return each check's first message of this severity in the drill's final attempt."""
     messages: dict[str, str] = {}
     for problem in drill.final.problems if drill.final else ():
-        if problem.severity is severity and problem.message not in regressions(drill):
+        is_new = not problem.is_repeat and problem.message not in regressions(drill)
+        if problem.severity is severity and is_new:
             messages.setdefault(problem.check, problem.message)
     return list(messages.values())
 

@@ -8,7 +8,6 @@ from typing import Final
 from raftfleet.errors import UnreachableError
 from raftfleet.transport import Command
 from raftfleet.transport.sudo import ROOT_IF_PERMITTED
-from raftfleet.util.messages import say
 from raftfleet.util.threads import parallel_map
 lazy from raftfleet.cluster import (
     Control,
@@ -25,6 +24,7 @@ __all__ = [
     "all_missing_privileges",
     "by_reason",
     "find_watchdogs",
+    "nodes_with_root_scripts",
     "privileges_missing_for",
     "unsupported_faults",
 ]
@@ -55,15 +55,10 @@ def privileges_missing_for(
         heals = {"start"} if needed and any(play.extensions for play in playbook.plays) else set()
         uses |= needed | heals
     missing = all_missing_privileges(control, skip_unreachable=True)
-    if names := _nodes_with_root_scripts(control):
-        say(
-            f"note: on {', '.join(names)}, sudo permits all commands, so raftfleet's "
-            "scripts run as root (see docs/concepts/security.md)"
-        )
     return [privilege for privilege in missing if privilege.use in uses]
 
 
-def _nodes_with_root_scripts(control: Control) -> list[str]:
+def nodes_with_root_scripts(control: Control) -> list[str]:
     """Return the nodes on whose hosts raftfleet runs whole scripts as root through sudo.
 
     That happens for externally managed nodes if sudo permits all commands. Otherwise only

@@ -12,7 +12,7 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.systems import system_names
 from raftfleet.systems.described.client_writes import ClientWrites
 from raftfleet.systems.protocol import AccessError, ClientSession, Node, System
-from raftfleet.util.addresses import is_ip_address, is_loopback
+from raftfleet.util.addresses import controller_addresses, is_ip_address, is_loopback
 from raftfleet.util.threads import parallel_dict
 from raftfleet.util.waiting import sleep, wait_until
 lazy from raftfleet.cluster import Cluster
@@ -21,7 +21,7 @@ lazy from raftfleet.session.feature_run import RunContext
 
 from .domain.rejections import LOCAL, READ_ONLY
 from .events import Client, ClientsFound, Span
-from .settings import Settings, address_of, controller_addresses, inventory_names, own_client_hosts
+from .settings import Settings, address_of, inventory_names, own_client_hosts
 from .sockets import Activity, SocketWatcher
 
 __all__ = ["BASELINE", "Census", "usual_pause"]

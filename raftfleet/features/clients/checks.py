@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 
 from raftfleet.domain.cluster.dynamic_groups import some_of
 from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
-from raftfleet.judge.checks.traits import Excuse, Stage, Traits
+from raftfleet.judge.checks.traits import Excuse, Precedence, Stage, Traits
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
 from .analysis.connections import Outcome
@@ -129,5 +129,7 @@ CLIENTS_RECOVER = Check(
     ),
     halts=True,
     lasting=True,
-    traits=Traits(Stage.CLIENTS, Excuse.HOLE | Excuse.UNLISTED_LEADER),
+    traits=Traits(
+        Stage.CLIENTS, Excuse.HOLE | Excuse.UNLISTED_LEADER, precedence=Precedence.APPLICATION
+    ),
 )

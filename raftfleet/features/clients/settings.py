@@ -26,7 +26,6 @@ from .domain.rejections import LOCAL
 __all__ = [
     "Settings",
     "address_of",
-    "controller_addresses",
     "inventory_names",
     "own_client_hosts",
     "read_settings",
@@ -116,15 +115,3 @@ def _hosts_of(entry: Mapping[str, object]) -> Iterator[str]:
     for server in address if isinstance(address, list) else str(address).split(","):
         if server:
             yield (str(server).rpartition(":")[0] or str(server)).strip("[] ")
-
-
-def controller_addresses(nodes: set[str]) -> set[str]:
-    """Return the addresses from which this machine would connect to these IP addresses."""
-    addresses = set()
-    for node in nodes:
-        family = socket.AF_INET6 if ":" in node else socket.AF_INET
-        # Connecting a UDP socket only selects a route. It sends nothing.
-        with suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
-            probe.connect((node, 9))
-            addresses.add(probe.getsockname()[0])
-    return addresses

@@ -16,7 +16,7 @@ from raftfleet.judge.checks.data_loss_limit import exceeded_loss_limit, has_loss
 from raftfleet.judge.checks.distance import naming_distance
 from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.selection import enforced_checks, required_checks
-from raftfleet.judge.checks.traits import Excuse, Stage, Traits
+from raftfleet.judge.checks.traits import Excuse, Precedence, Stage, Traits
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
 from .analysis import EndpointResult, FailedRecovery, lags_behind
@@ -269,5 +269,5 @@ ENDPOINTS = Check(
         absent="the drill used no client endpoint",
         action="define `raft_endpoints` in the inventory (docs/guides/endpoints.md)",
     ),
-    traits=Traits(Stage.CLIENTS, Excuse.OUTAGE),
+    traits=Traits(Stage.CLIENTS, Excuse.OUTAGE, precedence=Precedence.APPLICATION),
 )

@@ -14,7 +14,7 @@ from raftfleet.judge.checks.aborted_drills import why_not_started
 from raftfleet.judge.checks.distance import naming_distance
 from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.missing_evidence import HINT_GAP
-from raftfleet.judge.checks.traits import Excuse, Stage, Traits
+from raftfleet.judge.checks.traits import Excuse, Precedence, Stage, Traits
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
 from .result import Comparison, ProbeResult, Probes
@@ -106,5 +106,5 @@ PROBES = Check(
         action="define `raft_probes` in the inventory (docs/guides/probes.md)",
     ),
     halts=True,
-    traits=Traits(Stage.CLIENTS, Excuse.HOLE),
+    traits=Traits(Stage.CLIENTS, Excuse.HOLE, precedence=Precedence.APPLICATION),
 )

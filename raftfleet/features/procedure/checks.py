@@ -9,7 +9,7 @@ from raftfleet.domain.claims import UnknownClaim
 from raftfleet.journal import events as ev
 from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.statuses import STATUSES
-from raftfleet.judge.checks.traits import Excuse, Stage, Traits
+from raftfleet.judge.checks.traits import Excuse, Precedence, Stage, Traits
 from raftfleet.util.reasons import Cause
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
@@ -124,7 +124,13 @@ ENDS_HEALTHY = Check(
     examines=_observed(
         "member", lambda drill: sum(len(e.members) for e in drill.of(ev.RecoveryAwaited))
     ),
-    traits=Traits(Stage.RECOVERY, Excuse.RECOVERY, own_node=Excuse.SLOWDOWN, rank=5),
+    traits=Traits(
+        Stage.RECOVERY,
+        Excuse.RECOVERY,
+        own_node=Excuse.SLOWDOWN,
+        rank=5,
+        precedence=Precedence.NODE_NOT_BACK,
+    ),
 )
 """`ends-healthy`: after an observed procedure, all members must run, agree and accept writes.
 

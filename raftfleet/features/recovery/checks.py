@@ -12,7 +12,7 @@ from typing import Final
 from raftfleet.judge.analysis.limits import meets
 from raftfleet.judge.checks.finding import Check, Examines, Finding, Severity
 from raftfleet.judge.checks.missing_evidence import HINT_RERUN
-from raftfleet.judge.checks.traits import Excuse, Stage, Traits
+from raftfleet.judge.checks.traits import Excuse, Precedence, Stage, Traits
 lazy from raftfleet.domain.values import NodeReturn
 lazy from raftfleet.journal.events import ReturnAwaited
 lazy from raftfleet.judge.analysis.drill import DrillFacts
@@ -83,5 +83,11 @@ RETURNS_UNASSISTED = Check(
         absent="no node was left to return by itself",
         action="add a `raft_crash` or `raft_reboot` task",
     ),
-    traits=Traits(Stage.PROCESS, Excuse.RECOVERY, own_node=Excuse.SLOWDOWN, rank=3),
+    traits=Traits(
+        Stage.PROCESS,
+        Excuse.RECOVERY,
+        own_node=Excuse.SLOWDOWN,
+        rank=3,
+        precedence=Precedence.NODE_NOT_BACK,
+    ),
 )

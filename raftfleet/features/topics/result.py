@@ -89,7 +89,9 @@ class Topics(FeatureResult, frozen=True):
         """The topics whose elections were not measured."""
         names = some_of(sorted({*self.unobserved}), 3)
         reason = "their leaders were not observed"
-        return [UnknownClaim(f"elections of {names}", reason)] if self.unobserved else []
+        return (
+            [UnknownClaim(f"elections of {names}", reason, minor=True)] if self.unobserved else []
+        )
 
     @property
     def faulted_roles(self) -> Sequence[str]:

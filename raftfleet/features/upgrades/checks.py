@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from raftfleet.domain.cluster.cluster_state import ProcessState
 from raftfleet.judge.checks.finding import Check, Counter, Examines, Finding, Severity
 from raftfleet.judge.checks.standard import after_task
-from raftfleet.judge.checks.traits import Excuse, Stage, Trait, Traits
+from raftfleet.judge.checks.traits import Excuse, Precedence, Stage, Trait, Traits
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
 from .result import Upgrade, Upgrades
@@ -67,6 +67,7 @@ UPGRADED = Check(
         flags=Trait.DATED_LATE,
         rank=5,
         standard=after_task("raft_upgrade"),
+        precedence=Precedence.NODE_NOT_BACK,
     ),
 )
 UPGRADES = Counter(

@@ -81,7 +81,9 @@ class Upgrades(FeatureResult, frozen=True):
         """The upgraded nodes that reported no version afterwards."""
         nodes = ", ".join(sorted({step.node for step in self.steps if step.ended and not step.new}))
         return (
-            [UnknownClaim("versions", f"{nodes} reported none", comparison=True)] if nodes else []
+            [UnknownClaim("versions", f"{nodes} reported none", comparison=True, minor=True)]
+            if nodes
+            else []
         )
 
 

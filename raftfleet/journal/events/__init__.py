@@ -53,7 +53,7 @@ from .faults import (
     FaultUndone,
 )
 from .lock import LockAcquired, LockLost, LockNotShared, LockReleased, LockRenewedLate
-from .logs import LogCollected, LogLine, LogMissing, LogTally
+from .logs import CoordinatorLogRead, LogCollected, LogLine, LogMissing, LogTally
 from .nodes import (
     AfterStartEnded,
     Assisted,
@@ -123,6 +123,7 @@ __all__ = [
     "ChangeApplied",
     "ClusterDescribed",
     "ClusterGeneration",
+    "CoordinatorLogRead",
     "CoverageSampled",
     "DependentsChecked",
     "DependentsStopped",

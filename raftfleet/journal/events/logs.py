@@ -5,7 +5,7 @@ from raftfleet.domain.values import Interval
 
 from .base import Event
 
-__all__ = ["LogCollected", "LogLine", "LogMissing", "LogTally"]
+__all__ = ["CoordinatorLogRead", "LogCollected", "LogLine", "LogMissing", "LogTally"]
 
 
 class LogLine(Event, frozen=True, kw_only=True, tag="log.line"):
@@ -36,8 +36,9 @@ class LogTally(Event, frozen=True, kw_only=True, tag="log.tally"):
         peer: The node that the lines refer to, if the rule extracts one.
         examples: The first few lines, with secrets masked.
         exception: The exception in the stack trace below the first line, if there is one.
-        logged_before: Whether a node's log had this error before the drill. It is only determined
-            for errors that match no rule.
+        logged_before: Whether a node's log had this line before the drill. It is only determined
+            if the node has logged a warning or an error that matches no rule.
+        names_controller: Whether all examples contain an address of the controller.
     """
 
     node: str
@@ -50,6 +51,7 @@ class LogTally(Event, frozen=True, kw_only=True, tag="log.tally"):
     examples: tuple[str, ...] = ()
     exception: str = ""
     logged_before: bool = False
+    names_controller: bool = False
 
     @property
     def quotation(self) -> str:
@@ -63,6 +65,18 @@ class LogTally(Event, frozen=True, kw_only=True, tag="log.tally"):
     def count(self) -> int:
         """The number of log lines that this event summarises."""
         return sum(spell.count for spell in self.spells)
+
+
+class CoordinatorLogRead(Event, frozen=True, kw_only=True, tag="log.coordinator"):
+    """The log of a Sentinel or a DCS member was read, because the tested cluster had no leader.
+
+    ``lines`` has its warnings and errors of this drill. ``problem`` is set if the log was unreadable.
+    """
+
+    member: str
+    path: str
+    lines: tuple[LogTally, ...] = ()
+    problem: str = ""
 
 
 class LogCollected(Event, frozen=True, kw_only=True, tag="log.collected"):

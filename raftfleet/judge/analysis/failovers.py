@@ -559,15 +559,31 @@ class _Tracker:
             unobserved = hidden and term > pending.term + 1
             return replace(self._record(pending, Outcome.NO_QUORUM), unobserved=unobserved)
         longest = predicted.hi if predicted else reaction_of(None)
-        if away <= longest or hidden:
-            # An isolated leader learns of a successor only later, so its term proves nothing.
-            unobserved = hidden and (term > pending.term or departure.isolated)
+        # An isolated leader learns of a successor only later, so its term proves nothing.
+        unobserved = hidden and (term > pending.term or departure.isolated)
+        stayed_followers = not unobserved and all(
+            self._seconds_as_follower(node, pending, gone.hi + longest, gone.hi + away) > longest
+            for node in (self._window.after.nodes.keys() - {departure.node} if hidden else ())
+        )
+        if away <= longest or not stayed_followers:
             failover = self._record(pending, Outcome.NOT_EXERCISED)
             return replace(failover, unobserved=unobserved, leaderless=0.0 if hidden else away)
         elected = Interval(away, float("inf"))
         return replace(
             self._record(pending, Outcome.CENSORED), elected=elected, predicted=predicted
         )
+
+    def _seconds_as_follower(
+        self, node: str, pending: _PendingFailover, since: float, until: float
+    ) -> float:
+        """Return the time between a node's first and last status as a follower in a period.
+
+        A survivor can stall for the same reason that prevents its election, such as a blocking lookup.
+        """
+        views = takewhile(lambda view: view.t < until, self._window.views_from(since))
+        follower = (node, pending.group, Role.FOLLOWER)
+        times = [view.t for view in views if (view.node, view.group, view.status.role) == follower]
+        return times[-1] - times[0] if times else 0.0
 
     def _may_have_moved_unseen(
         self, pending: _PendingFailover, event: ev.StatusSeen, term: int

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from raftfleet.domain.log_rules import LineBurst, LogRule, LogVerdict, LogWindow
-from raftfleet.domain.log_wording import describes_error
+from raftfleet.domain.log_wording import concerns_own_request, describes_error
 from raftfleet.journal import events as ev
 from raftfleet.util.record import Record
 
@@ -48,6 +48,12 @@ class LogLines(Record, frozen=True):
         noted = self.rule is not None and self.rule.judge is LogVerdict.NOTE
         unknown_error = self.rule is None and describes_error(self.example)
         return not self.is_defect and (noted or unknown_error or bool(self.unexpected))
+
+    @property
+    def is_provoked(self) -> bool:
+        """Whether the lines are a reaction to raftfleet's own requests."""
+        texts = self.tally.examples or (self.tally.template,)
+        return self.tally.names_controller or all(map(concerns_own_request, texts))
 
     @property
     def example(self) -> str:

@@ -53,6 +53,7 @@ class Finding(Record, frozen=True):
         effects: If not empty, the only checks whose violations it can explain.
         explains_damage: Whether it can also explain lost writes and stale reads.
         is_effect: Whether another violation probably caused it. Only `cause_first` sets this.
+        is_repeat: Whether an earlier finding states the same symptom, so that short reports omit it.
         broken: The nodes that cannot recover from it by themselves.
         loses_writes: Whether it reports lost writes, in a check that also examines other things.
         urgent: Whether the user has to act now, so that the verdict screen never omits it.
@@ -78,6 +79,7 @@ class Finding(Record, frozen=True):
     abort_causes: tuple[str, ...] = ()
     effects: tuple[str, ...] = ()
     is_effect: bool = False
+    is_repeat: bool = False
     broken: tuple[str, ...] = ()
     rule: str = ""
     known_defect: str = ""

@@ -13,7 +13,7 @@ from .finding import Check, Examines, Finding, Severity
 from .host_loss import host_loss_findings
 from .missing_evidence import HINT_GAP, HINT_RERUN
 from .standard import AFTER_LEADER_FAULT
-from .traits import Excuse, Stage, Trait, Traits
+from .traits import Excuse, Precedence, Stage, Trait, Traits
 
 __all__ = ["HINT_NO_LEADER", "LEADER_MOVES", "not_exercised"]
 
@@ -148,5 +148,6 @@ LEADER_MOVES = Check(
         rank=1,
         needs="leaders",
         standard=AFTER_LEADER_FAULT,
+        precedence=Precedence.NO_LEADER,
     ),
 )

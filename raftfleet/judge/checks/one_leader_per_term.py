@@ -16,7 +16,7 @@ from .finding import Check, Finding, ReportUpstream, Severity
 from .missing_evidence import HINT_STATUS
 from .standard import ALWAYS
 from .statuses import STATUSES
-from .traits import Excuse, Stage, Trait, Traits
+from .traits import Excuse, Precedence, Stage, Trait, Traits
 
 __all__ = ["ONE_LEADER_PER_TERM"]
 
@@ -106,5 +106,6 @@ ONE_LEADER_PER_TERM = Check(
         rank=1,
         needs="terms",
         standard=ALWAYS,
+        precedence=Precedence.TWO_LEADERS,
     ),
 )

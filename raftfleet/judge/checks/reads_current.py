@@ -26,6 +26,9 @@ from .traits import Excuse, Stage, Traits
 __all__ = ["READS_CURRENT"]
 
 _NAME = "reads-current"
+_HINT_REPLICA = (
+    "find out in logs/ why the node reports a replication position whose data it does not have"
+)
 _RECORDED = 1.0
 """The journal records a leader's applied index within this many seconds of a write."""
 
@@ -47,7 +50,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         text = f"{node} returned stale values in {len(wrong)} of {judged[node]} reads"
         if replaced := _replaced(window, node, first.t):
             text += f", {replaced}"
-        yield Finding(_NAME, Severity.VIOLATION, f"{text}: {example}", node, t=first.t)
+        hint = "" if first.latest else _HINT_REPLICA
+        yield Finding(_NAME, Severity.VIOLATION, f"{text}: {example}", node, t=first.t, hint=hint)
     if applied and window.after.votes.elsewhere:
         yield from _before_resynchronization(window, applied)
     if not judged:

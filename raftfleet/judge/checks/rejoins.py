@@ -28,7 +28,7 @@ lazy from raftfleet.judge.analysis.processes import NodeProcess
 from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 from .standard import AFTER_RESTART
-from .traits import Excuse, Stage, Trait, Traits
+from .traits import Excuse, Precedence, Stage, Trait, Traits
 
 __all__ = ["REJOINS"]
 
@@ -261,5 +261,6 @@ REJOINS = Check(
         flags=Trait.OWN_ACTIONS | Trait.REPLICATION | Trait.DATED_LATE,
         rank=1,
         standard=AFTER_RESTART,
+        precedence=Precedence.NODE_NOT_BACK,
     ),
 )

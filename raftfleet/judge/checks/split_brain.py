@@ -10,26 +10,43 @@ Those seconds do not apply while the failover agent is paused or killed, because
 The check applies to every drill, whether or not the drill lists it under `expects:`.
 Under `raftfleet observe`, it reports two nodes that acknowledge writes as leaders at the same time. A
 write through a silent former leader counts there only if a coordinator chooses the leader.
+
+In a product without a leader, such as Galera, it reports nodes that have formed a second cluster. They
+acknowledge writes, although they have no member in common with other nodes that do so too.
 """
 
 import math
 from bisect import bisect_right
 from collections.abc import Iterator, Mapping
-from itertools import combinations
+from itertools import combinations, islice
+from typing import NamedTuple
 
-from raftfleet.domain.values import Role, describe_group
+from raftfleet.domain.values import GroupStatus, Role, describe_group
 from raftfleet.journal import events as ev
 from raftfleet.judge.analysis.failovers import Outcome
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
 from .finding import Check, Examines, Finding, Severity
-from .traits import Excuse, Stage, Trait, Traits
+from .traits import Excuse, Precedence, Stage, Trait, Traits
 
 __all__ = ["SPLIT_BRAIN"]
 
 _NAME = "split-brain"
 _SIMULTANEOUS = 1.0
 """Two leaders must overlap for this many seconds, because a status can be slightly outdated."""
+_HINT_BOOTSTRAP = (
+    "stop the second cluster now, and back up its data, because a rejoin discards its writes. Before "
+    "you start it again, find what has bootstrapped it, such as a boot script"
+)
+
+
+class _Tenure(NamedTuple):
+    """A period in which a node reported that it accepts writes. A peer also reports its members."""
+
+    node: str
+    start: float
+    end: float
+    members: tuple[str, ...]
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -37,6 +54,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     can_forward = window.drill.run_kind.infers_absences and not window.after.votes.elsewhere
     findings = [] if can_forward else list(_after_replacement(window))
     yield from findings
+    if window.after.leaderless:
+        yield from islice(_second_clusters(window), 1)
     if window.drill.run_kind.infers_absences:
         reported = {finding.node for finding in findings}
         yield from (f for f in _simultaneous_leaders(window) if f.node not in reported)
@@ -47,31 +66,34 @@ def _examined(window: DrillFacts) -> int:
     return len(window.of(ev.WriteEnded)) if replaced else 0
 
 
+def _second_clusters(window: DrillFacts) -> Iterator[Finding]:
+    for earlier, later, lo, hi, *_ in _concurrent_writers(window, Role.PEER):
+        second, first = sorted((later, earlier), key=lambda tenure: len(tenure.members))
+        text = (
+            f"{' and '.join(second.members)} formed a second cluster beside {' and '.join(first.members)}. "
+            f"For {hi - lo:.1f} s, both clusters acknowledged writes that the other did not receive"
+        )
+        yield Finding(
+            _NAME,
+            Severity.VIOLATION,
+            text,
+            second.node,
+            t=lo,
+            stated=True,
+            hint=_HINT_BOOTSTRAP,
+            has_cause=True,
+        )
+
+
 def _simultaneous_leaders(window: DrillFacts) -> Iterator[Finding]:
     """Yield a finding for each node that acknowledged writes as leader while another did too.
 
     This needs no knowledge of the fault, so it also finds a partition that a procedure made.
     """
-    group, *others = window.after.fixed_groups or ("",)
-    if others:  # writes do not record their Raft group
-        return
+    group = next(iter(window.after.fixed_groups), "")
     may_lose = window.cluster.may_lose if window.cluster else None
-    acknowledged: Mapping[str, list[tuple[float, float]]] = {}
-    for (old, began, ended), (new, lo, until) in combinations(_leaderships(window, group), 2):
-        hi = min(ended, until)
-        if old == new or hi - lo < _SIMULTANEOUS:
-            continue
-        acknowledged = acknowledged or _acknowledged(window)
-        by_old, by_new = (
-            [
-                answered
-                for sent, answered in acknowledged.get(node, ())
-                if lo < sent <= answered < hi
-            ]
-            for node in (old, new)
-        )
-        if not (by_old and by_new and min(by_new) < max(by_old)):
-            continue
+    for first, second, lo, hi, by_old, by_new in _concurrent_writers(window, Role.LEADER):
+        old, began, new = first.node, first.start, second.node
         text = (
             f"{describe_group(group)}: {old} and {new} were both leader for {hi - lo:.1f} s, and"
             f" acknowledged {len(by_old)} and {len(by_new)} writes in that time"
@@ -85,25 +107,52 @@ def _simultaneous_leaders(window: DrillFacts) -> Iterator[Finding]:
             yield Finding(_NAME, Severity.VIOLATION, text, old, group, lo, stated=True)
 
 
-def _leaderships(window: DrillFacts, group: str) -> list[tuple[str, float, float]]:
-    """Return (node, start, end) for each period in which a node reported itself as leader."""
-    since = {
-        view.node: view.t
-        for view in window.opening
-        if view.group == group and view.status.role is Role.LEADER
-    }
-    periods = []
+def _concurrent_writers(
+    window: DrillFacts, role: Role
+) -> Iterator[tuple[_Tenure, _Tenure, float, float, list[float], list[float]]]:
+    """Yield each pair of nodes with this role that acknowledged writes independently of each other.
+
+    The pair is followed by the start and end of that period, and the times of each node's writes.
+    """
+    group, *others = window.after.fixed_groups or ("",)
+    if others:  # writes do not record their Raft group
+        return
+    acknowledged: Mapping[str, list[tuple[float, float]]] = {}
+    for first, second in combinations(_tenures(window, group, role), 2):
+        lo, hi = second.start, min(first.end, second.end)
+        is_one_cluster = first.node == second.node or {*first.members} & {*second.members}
+        if is_one_cluster or hi - lo < _SIMULTANEOUS:
+            continue
+        acknowledged = acknowledged or _acknowledged(window)
+        by_first, by_second = (
+            [t for sent, t in acknowledged.get(tenure.node, ()) if lo < sent <= t < hi]
+            for tenure in (first, second)
+        )
+        if by_first and by_second and min(by_second) < max(by_first):
+            yield first, second, lo, hi, by_first, by_second
+
+
+def _tenures(window: DrillFacts, group: str, role: Role) -> list[_Tenure]:
+    """Return the periods in which nodes reported this role, in the order of their start."""
+    current: dict[str, _Tenure] = {}
+    tenures = []
+
+    def report(node: str, since: float, t: float, status: GroupStatus | None) -> None:
+        members = status.sees or () if status and role is Role.PEER else ()
+        holds = status and status.role is role and (role is Role.LEADER or node in members)
+        if node in current and not (holds and current[node].members == members):
+            tenures.append(current.pop(node)._replace(end=since))
+        if holds:
+            current.setdefault(node, _Tenure(node, t, window.end, members))
+
+    for view in (view for view in window.opening if view.group == group):
+        report(view.node, view.since, view.t, view.status)
     for event in window.events:
         if isinstance(event, ev.StatusSeen) and group in event.groups:
-            if event.groups[group].role is Role.LEADER:
-                since.setdefault(event.node, event.t)
-                continue
-        elif not isinstance(event, ev.StatusMissed):
-            continue
-        if event.node in since:
-            periods.append((event.node, since.pop(event.node), event.since))
-    periods += [(node, start, window.end) for node, start in since.items()]
-    return sorted(periods, key=lambda period: period[1])
+            report(event.node, event.since, event.t, event.groups[group])
+        elif isinstance(event, ev.StatusMissed):
+            report(event.node, event.since, event.t, None)
+    return sorted([*tenures, *current.values()], key=lambda tenure: tenure.start)
 
 
 def _after_replacement(window: DrillFacts) -> Iterator[Finding]:
@@ -200,5 +249,10 @@ SPLIT_BRAIN = Check(
     examines=Examines(
         "write", _examined, absent="no leader was replaced while writes were sent", continuous=True
     ),
-    traits=Traits(Stage.FENCING, Excuse.HOLE | Excuse.UNLISTED_RELAY, flags=Trait.DAMAGE),
+    traits=Traits(
+        Stage.FENCING,
+        Excuse.HOLE | Excuse.UNLISTED_RELAY,
+        flags=Trait.DAMAGE | Trait.DATED_AT_ONSET,
+        precedence=Precedence.TWO_LEADERS,
+    ),
 )

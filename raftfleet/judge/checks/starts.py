@@ -30,7 +30,7 @@ from .exit_advice import HINT_START_TIMEOUT, exit_advice, is_crash
 from .finding import Check, Examines, Finding, Severity
 from .missing_evidence import HINT_RERUN
 from .standard import AFTER_START
-from .traits import Excuse, Stage, Trait, Traits
+from .traits import Excuse, Precedence, Stage, Trait, Traits
 
 __all__ = ["STARTS", "unformed_cluster"]
 
@@ -279,5 +279,6 @@ STARTS = Check(
         flags=Trait.OWN_ACTIONS | Trait.DATED_LATE | Trait.IRREVERSIBLE,
         rank=6,
         standard=AFTER_START,
+        precedence=Precedence.NODE_NOT_BACK,
     ),
 )

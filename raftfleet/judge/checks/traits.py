@@ -6,7 +6,7 @@ from raftfleet.util.record import Record
 
 lazy from .standard import Standard
 
-__all__ = ["Excuse", "Stage", "Trait", "Traits"]
+__all__ = ["Excuse", "Precedence", "Stage", "Trait", "Traits"]
 
 
 class Excuse(enum.Flag):
@@ -61,6 +61,16 @@ class Stage(enum.IntEnum):
     CLIENTS = enum.auto()
 
 
+class Precedence(enum.IntEnum):
+    """What a violation means to an operator. Unrelated violations are reported in this order."""
+
+    NO_LEADER = enum.auto()
+    TWO_LEADERS = enum.auto()
+    NODE_NOT_BACK = enum.auto()
+    APPLICATION = enum.auto()
+    OTHER = enum.auto()
+
+
 class Trait(enum.Flag):
     """The properties that only some checks have."""
 
@@ -79,7 +89,7 @@ class Trait(enum.Flag):
     IRREVERSIBLE = enum.auto()
     """A running drill can prove a violation, without the logs and the final reads."""
     WRONG_DATA = enum.auto()
-    """Neither a delay nor a lost connection in a log explains a violation."""
+    """A node with the right data can log the conflict that explains a violation."""
     TIMING = enum.auto()
     """A violation is no sign of lasting damage."""
     DAMAGE = enum.auto()
@@ -102,5 +112,6 @@ class Traits(Record, frozen=True):
     own_node: Excuse = Excuse.NOTHING
     flags: Trait = Trait(0)
     rank: int = 100
+    precedence: Precedence = Precedence.OTHER
     needs: str = ""
     standard: Standard | None = None

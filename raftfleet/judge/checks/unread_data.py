@@ -34,4 +34,4 @@ def unread_data(window: DrillFacts) -> Iterator[UnknownClaim]:
             "replicas", "followers forward reads to the leader", comparison=True, minor=True
         )
     if stores.digests_skipped:
-        yield UnknownClaim("hashes", stores.digests_skipped, comparison=True)
+        yield UnknownClaim("hashes", stores.digests_skipped, comparison=True, minor=True)

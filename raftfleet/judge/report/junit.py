@@ -27,7 +27,6 @@ from raftfleet.judge.verdict import (
     Judgement,
     Severity,
     Verdict,
-    cause_first,
     judge,
 )
 from raftfleet.util.record import Record
@@ -84,7 +83,7 @@ def series_junit_xml(series: Series) -> str:
         seconds = sum(drill.end - drill.start for drill in judgement.drills)
         findings = [
             *judgement.findings,
-            *(finding for drill in judgement.drills for finding in cause_first(drill.findings)),
+            *(finding for drill in judgement.drills for finding in drill.findings),
         ]
         case = _judged_case(judgement.run, seconds, judgement.verdict, findings)
         suite.cases.append(_with_results(case, run_rows(run), findings))
@@ -273,7 +272,7 @@ def _drill_case(drill: DrillJudgement, cluster: Sequence[str]) -> Case:
         words = format_verdict(drill.summary)
         text = "" if words == str(drill.verdict).upper() else words
         return Case(name, "raftfleet.drill", seconds, text=text)
-    case = _judged_case(name, seconds, drill.verdict, cause_first(drill.findings))
+    case = _judged_case(name, seconds, drill.verdict, drill.findings)
     return replace(case, text="\n".join([case.text, *cluster]))
 
 
@@ -321,7 +320,7 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted, cluster: Sequ
         if finding.severity in kinds and not finding.client
     ]
     untested = [claim.subject for claim in unknowns(drill.claims) if not claim.minor]
-    checks, findings = [*drill.enforced, *not_passed, *untested], cause_first(drill.findings)
+    checks, findings = [*drill.enforced, *not_passed, *untested], drill.findings
     failed = [f.check for f in findings if f.severity is Severity.VIOLATION and f.check in checks]
     for check in dict.fromkeys([*failed, *checks]):
         bad = [

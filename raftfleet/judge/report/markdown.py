@@ -1,7 +1,7 @@
 """The verdict of a run as Markdown, for pull requests and tickets."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from raftfleet.domain.check_names import check_name
@@ -12,6 +12,7 @@ lazy from raftfleet.judge.verdict.summary import VerdictSummary
 
 from .table_cells import wide_table_cells
 from .verdict_lines import headline, result_rows
+lazy from .rows import ResultRow
 
 __all__ = ["escaped", "markdown"]
 
@@ -34,13 +35,14 @@ def _lines(summary: VerdictSummary) -> Iterator[str]:
     yield f"### {escaped(headline(summary))}"
     yield ""
     answers = result_rows(summary)
-    for row in (row for row in answers if row.urgent):
-        yield from (f"**{escaped(row.about)}: {escaped(row.text)}**", "")
+    urgent = [row for row in answers if row.urgent]
     answers = [row for row in answers if not row.urgent]
     remarks = list(_findings(summary))
+    yield from _emphasized(row for row in urgent if not row.is_damage)
     if summary.whole.has_failed:
         yield from (*remarks, "")
         remarks = []
+    yield from _emphasized(row for row in urgent if row.is_damage)
     if len(summary.drills) > 1:
         rows = [wide_table_cells(drill) for drill in summary.drills]
         yield from _table([*rows[0]], [[*row.values()] for row in rows])
@@ -57,8 +59,14 @@ def _lines(summary: VerdictSummary) -> Iterator[str]:
         yield f"To run it again: {fence}{command}{fence}"
 
 
+def _emphasized(rows: Iterable[ResultRow]) -> Iterator[str]:
+    for row in rows:
+        yield from (f"**{escaped(row.about)}: {escaped(row.text)}**", "")
+
+
 def _findings(summary: VerdictSummary) -> Iterator[str]:
-    for finding in summary.whole.look_at[:_MOST]:
+    shown = [finding for finding in summary.whole.look_at if not finding.is_repeat][:_MOST]
+    for finding in shown:
         text = f"{check_name(finding.check)}: {escaped(finding.message)}"
         hint = (
             f" Next: {escaped(runnable(finding.hint, summary.argv, summary.run))}"
@@ -66,8 +74,8 @@ def _findings(summary: VerdictSummary) -> Iterator[str]:
             else ""
         )
         yield f"  - effect, {text}" if finding.is_effect else f"- {finding.severity}, {text}{hint}"
-    if len(summary.whole.look_at) > _MOST:
-        yield f"- and {len(summary.whole.look_at) - _MOST} more"
+    if omitted := len(summary.whole.look_at) - len(shown):
+        yield f"- and {omitted} more"
 
 
 def _table(

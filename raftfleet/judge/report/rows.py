@@ -35,8 +35,7 @@ class ResultRow(NamedTuple):
     ``about`` is the line's label. ``verdict`` determines its colour. The terminal omits a
     ``minor`` line after a run with several drills, to leave room for the table of drills. A
     ``routine`` line is left to the reports, unless it shows a problem. An ``urgent`` line reports
-    lasting damage or qualifies the verdict. It precedes even the cause of a failure, and is not
-    shortened for other lines. The terminal shows ``brief``, if it is set, if space is short. A line
+    lasting damage or qualifies the verdict. It is not shortened for other lines. The terminal shows ``brief``, if it is set, if space is short. A line
     with ``is_timing`` has a measured exit latency, and is always shown whole.
     """
 
@@ -49,6 +48,11 @@ class ResultRow(NamedTuple):
     brief: str = ""
     place: Place = Place.OTHERS
     is_timing: bool = False
+
+    @property
+    def is_damage(self) -> bool:
+        """Whether the line reports lasting damage or its repair, and directly follows the cause."""
+        return self.urgent and self.place is Place.DAMAGE
 
     @property
     def is_unremarkable(self) -> bool:

@@ -145,9 +145,9 @@ def problems(series: Series) -> list[tuple[Severity, str]]:
             *judged.findings,
             *(finding for drill in judged.drills for finding in drill.findings),
         ]
-        for key, finding in {kind_of(finding): finding for finding in reversed(findings)}.items():
-            first.setdefault(key, (judged.run, finding))
-            runs[key] += 1
+        for finding in findings:
+            first.setdefault(kind_of(finding), (judged.run, finding))
+        runs.update({*map(kind_of, findings)})
     for key, (run, finding) in first.items():
         where = f"in {run}" if runs[key] == 1 else f"in {runs[key]} runs, first in {run}"
         described.append((finding.severity, f"{where}: {_in_words(finding)}"))

@@ -20,7 +20,6 @@ from raftfleet.judge.verdict import (
     Severity,
     Timeline,
     Verdict,
-    cause_first,
 )
 from raftfleet.judge.verdict.accepted import accepted_until
 from raftfleet.judge.verdict.drill_outcomes import offered_entries
@@ -102,7 +101,7 @@ def _show_drill(
     if never_began:  # all other missing evidence is a consequence of this
         _show_findings(out, never_began, complete)
         return
-    findings = cause_first(drill.findings)
+    findings = drill.findings
     _show_findings(out, [f for f in findings if f.severity is Severity.VIOLATION], complete)
     _show_failovers(out, drill.failovers)
     _show_timelines(out, drill.timelines)
@@ -257,7 +256,8 @@ def _show_findings(
             continue
         out.line(f"  {heading}", colour)
         reported: set[str] = set()
-        for finding in shown[:_MOST]:
+        kept = sorted(shown, key=lambda finding: finding.is_repeat)[:_MOST]
+        for finding in filter(kept.__contains__, shown):
             label = "  effect: " * finding.is_effect
             out.line(f"    {label}{one_line(finding.message)} {check_tag(finding)}", colour)
             hint = "" if severity is Severity.NOTE else finding.hint

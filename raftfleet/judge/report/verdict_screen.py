@@ -174,7 +174,8 @@ def show_verdict_screen(
 
     _show_headline(out, summary)
     leading, trailing = (findings, []) if summary.whole.has_failed else ([], findings)
-    _show_rows(out, [*(line for line in above if line.urgent), *leading])
+    _show_rows(out, [line for line in above if line.urgent and not line.is_damage])
+    _show_rows(out, [*leading, *(line for line in above if line.is_damage)])
     for line, verdict in _table(summary.drills) if several else ():
         out.line(line, _style(verdict))
     _show_rows(
@@ -292,7 +293,8 @@ def _look_at(
     wanted = [
         finding
         for finding in findings
-        if not (
+        if not finding.is_repeat
+        and not (
             quoted and finding.check == LOGS_CLEAN.name and finding.severity is Severity.WARNING
         )
     ]

@@ -7,7 +7,6 @@ from raftfleet.judge.analysis.outages import Outage
 from raftfleet.judge.checks.all_checks import CHECKS, halting_checks
 from raftfleet.judge.checks.finding import Finding, Severity
 
-from .causes import cause_first
 from .evidence import EVIDENCE, adds_up
 from .judgement import judge
 from .result import DrillJudgement, Judgement
@@ -29,7 +28,6 @@ __all__ = [
     "Timeline",
     "Verdict",
     "adds_up",
-    "cause_first",
     "halting_checks",
     "judge",
 ]

@@ -33,7 +33,8 @@ def affected_by(window: DrillFacts, finding: Finding) -> Affected:
     everyone = frozenset(window.after.nodes)
     for failover in window.leadership_changes.failovers if Trait.FAILOVER in traits.flags else ():
         if (failover.victim, failover.group, failover.t) == (node, finding.group, t):
-            until = window.end if t is None else t
+            waited = failover.elected.lo if failover.elected else math.inf
+            until = min(window.end, failover.counted_from.hi + waited) if t is None else t
             return Affected(everyone - {failover.victim}, failover.counted_from.lo, until)
     nodes = {node} if node else everyone
     sources = {*window.after.leaders().values()} if Trait.REPLICATION in traits.flags else set()

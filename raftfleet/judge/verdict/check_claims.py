@@ -85,7 +85,13 @@ def _from_evidence(window: DrillFacts, check: Check, *, is_enforced: bool) -> Cl
         or _first(window, findings, Severity.GAP, Severity.VIOLATION)
     )
     if reason:
-        return UnknownClaim(check.name, reason, minor=not (is_enforced or examines.configured))
+        # A note without advice concerns a property that the product's configuration does not have.
+        notes = (f for f in findings if f.severity is Severity.NOTE and not f.hint)
+        is_inherent = check.name not in window.drill.expects and any(
+            f.untested == reason for f in notes
+        )
+        is_wanted = (is_enforced or examines.configured) and not is_inherent
+        return UnknownClaim(check.name, reason, minor=not is_wanted)
     return Holds(check.name, Evidence(count, examines.noun))
 
 

@@ -41,6 +41,7 @@ from raftfleet.judge.checks.unread_data import unread_data
 from raftfleet.util.reasons import Cause
 lazy from raftfleet.journal.reader import Journal
 
+from .causes import cause_first
 from .check_claims import check_claims, nothing_to_check
 from .coverage import coverage_gaps
 from .early_end import ended_early, without_gaps_of_early_end
@@ -176,7 +177,8 @@ def _drill(window: DrillFacts) -> DrillJudgement:
     refusal = tuple(unformed_cluster(window)) or (
         () if violated else tuple(why_not_started(window))
     )
-    findings = refusal or findings  # everything else that is missing follows from the refusal
+    # Everything else that is missing follows from a refusal.
+    findings = refusal or cause_first(findings)
     return DrillJudgement(
         drill=window.drill.drill,
         verdict=Verdict.of(findings),

@@ -65,9 +65,8 @@ def judge_limits(
             only_on_nodes = key == "outage" and not has_client
             yield LimitResult(key, amount, claim, limited[claims.index(claim)], only_on_nodes)
         else:
-            yield LimitResult(
-                key, amount, UnknownClaim(name, _NOT_TESTED.get(key, "it was not measured"))
-            )
+            reason = _NOT_TESTED.get(key, "it was not measured")
+            yield LimitResult(key, amount, UnknownClaim(name, reason, minor=True))
 
 
 def limit_findings(limits: Sequence[LimitResult], findings: Sequence[Finding]) -> Iterator[Finding]:

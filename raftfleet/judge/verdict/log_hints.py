@@ -14,6 +14,8 @@ from raftfleet.domain.log_wording import (
     reports_failure,
     reports_lost_connection,
 )
+from raftfleet.domain.values import Chooser
+from raftfleet.journal.events import CoordinatorLogRead
 from raftfleet.judge.analysis.fault_periods import fault_periods
 from raftfleet.judge.analysis.log_lines import LogLines, fills_disk, log_lines
 from raftfleet.judge.checks.all_checks import traits_of
@@ -28,6 +30,8 @@ from .causes import causes
 __all__ = ["log_hints"]
 
 _MOST = 3
+_OF_ELECTIONS = {Stage.ELECTION, Stage.WRITES, Stage.RECOVERY}
+"""The stages of the violations that a coordinator's log can explain."""
 _NEAR = 10.0
 """The maximum number of seconds between a log line and a violation that it may explain."""
 _ONGOING = 10.0
@@ -40,27 +44,31 @@ _CLOCK_ERROR = 1.0
 
 
 def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Finding]:
-    """Yield warnings that quote the node log lines most likely to explain a drill's first cause.
+    """Yield warnings that quote the log lines most likely to explain a drill's first cause.
 
     The most relevant lines come first, and the first finding has `Finding.explains` set. If
     ``findings`` contains gaps but no violation, only lines that name a root cause are quoted. If it
-    contains neither, or if a logged defect is the cause, only lines about a full disk are quoted.
+    contains neither, or if the first violation names its cause, only lines about a full disk are.
     """
     independent = causes(findings)
-    is_logged = any(first.check == LOGS_CLEAN.name and first.has_cause for first in independent[:1])
-    unexplained = [f for f in independent if f.check != LOGS_CLEAN.name and not f.has_cause]
+    unexplained = [f for f in independent if f.check != LOGS_CLEAN.name or f.has_cause]
     violations = [finding for finding in unexplained if finding.check == unexplained[0].check]
-    candidates = _unusual(window, violations)
-    passes = not violations and not any(finding.severity is Severity.GAP for finding in findings)
-    if passes or is_logged:
+    traits = traits_of(violations[0].check if violations else "")
+    is_explained = bool(violations) and violations[0].has_cause
+    has_gap = any(finding.severity is Severity.GAP for finding in findings)
+    passes = not (violations or has_gap)
+    coordinators = window.of(CoordinatorLogRead) if traits.stage in _OF_ELECTIONS else ()
+    candidates = _unusual(window, [] if is_explained else violations, coordinators)
+    if passes or is_explained:
         candidates = [lines for lines in candidates if lines.report_full_disk]
-    elif not violations:
+    elif not violations or traits.stage >= Stage.PATH:  # the nodes themselves have recovered
         candidates = [lines for lines in candidates if names_root_cause(lines.example)]
     if LOGS_CLEAN.name in window.drill.forbids:  # `logs-clean` has reported the unexpected lines
         candidates = [lines for lines in candidates if not lines.unexpected]
-    traits = traits_of(violations[0].check if violations else "")
     explained = violations[:1] if Trait.ONE_PROCESS in traits.flags else violations
+    members = {_label(window, read): read for read in coordinators}
     affected = [affected_by(window, violation) for violation in explained]
+    affected = [each._replace(nodes={*each.nodes, *members}) for each in affected]
     scored = [(_relevance(window, lines, traits, affected), lines) for lines in candidates]
     kinds: dict[tuple[str, ...], LogLines] = {}
     # Among equally relevant lines, the earliest warning or error is most likely to be the cause.
@@ -69,37 +77,84 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
         if score > 0 or (lines.report_full_disk and not fills_disk(window)):
             kinds.setdefault(lines.kind, lines)
     for rank, lines in enumerate(islice(kinds.values(), _MOST)):
-        finding = about_lines(window, lines, Severity.WARNING)
+        if any(lines.example in violation.message for violation in violations):
+            continue
+        finding = about_lines(
+            window, lines if lines.rule else replace(lines, unexpected=""), Severity.WARNING
+        )
+        if read := members.get(lines.tally.node):
+            hint = f"read the surrounding lines on that host ({read.path})"
+            finding = replace(finding, node=None, hint=hint)
         yield replace(finding, explains=rank == 0 and scored[0][0] > 0 and not passes)
+    for read in [read for read in coordinators if read.problem][:1]:
+        text = f"the log of {_label(window, read)} was not read: {read.problem}"
+        yield Finding(LOGS_CLEAN.name, Severity.WARNING, text, hint="read it on that host")
 
 
-def _unusual(window: DrillFacts, violations: Sequence[Finding]) -> list[LogLines]:
-    """Return the warnings and errors that are new since the first fault or violation."""
+def _label(window: DrillFacts, read: CoordinatorLogRead) -> str:
+    is_sentinel = window.after.votes.chosen_by is Chooser.WATCHERS
+    return f"the {'Sentinel' if is_sentinel else 'DCS member'} {read.member}"
+
+
+def _unusual(
+    window: DrillFacts, violations: Sequence[Finding], coordinators: Sequence[CoordinatorLogRead]
+) -> list[LogLines]:
+    """Return the warnings and errors that are new since the first fault, and not raftfleet's doing."""
     began = [period.start for period in fault_periods(window)]
     began += window.procedure[:1] if window.procedure else ()
     first = min(began, default=math.inf) - _CLOCK_ERROR
     first = min([first, *(v.t - _NEAR for v in violations if v.t is not None and v.t < first)])
-    logged = log_lines(window, with_filled_disks=True) if violations else window.log_lines
-    hints = [lines for lines in logged if lines.is_hint and not _is_of_normal_start(window, lines)]
-    usual = {
-        lines.kind
-        for lines in hints
-        if (lines.unexpected or lines.rule is None) and 0 <= lines.bursts[0].first < first
-    }
-    return [lines for lines in hints if lines.kind not in usual or lines.report_full_disk]
+    logged = [*log_lines(window, with_filled_disks=True)] if violations else [*window.log_lines]
+    logged += (
+        LogLines(replace(tally, node=_label(window, read)), None, tally.spells, "unexpected")
+        for read in coordinators
+        for tally in read.lines
+    )
+    usual = {lines.kind for lines in logged if _is_usual(lines, window.start, first)}
+    return [
+        lines
+        for lines in logged
+        if lines.is_hint
+        and (
+            lines.report_full_disk
+            or not (lines.kind in usual or lines.is_provoked or _is_of_normal_start(window, lines))
+        )
+    ]
+
+
+def _is_usual(lines: LogLines, start: float, fault: float) -> bool:
+    """Return whether lines had been logged before the fault, in this drill or earlier."""
+    first, last = lines.bursts[0].first, lines.bursts[-1].last
+    # An earlier run can have had the same failure. Such frequent lines had stopped before this one.
+    had_stopped = (last - first) / max(1, lines.count - 1) < fault - start < last - first
+    is_early = 0 <= first < fault and bool(lines.unexpected or lines.rule is None)
+    return is_early or (lines.tally.logged_before and not had_stopped)
 
 
 def _is_of_normal_start(window: DrillFacts, lines: LogLines) -> bool:
     """Return whether minor lines appeared only while a process started, and that start succeeded."""
-    if lines.rule or lines.tally.level == "ERROR" or names_root_cause(lines.example):
+    level, node = lines.tally.level, lines.tally.node
+    if lines.rule or level == "ERROR" or (level == "WARN" and names_root_cause(lines.example)):
         return False
     starts = [
-        (process.began - _CLOCK_ERROR, process.ready.t)
+        (process.began, process.ready.t)
         for process in window.present
-        if process.node == lines.tally.node and process.started and process.ready
+        if process.node == node and process.started and process.ready
     ]
+    starts += (  # the time of a start that raftfleet did not cause is not known
+        (absence.lo, absence.hi)
+        for absence in window.absences
+        if absence.node == node
+        and absence.hi < window.end
+        and not absence.isolated
+        and (absence.kind in {"crash", "gone"} or window.drill.run_kind.infers_absences)
+    )
     return not reports_discarded_data(lines.example) and all(
-        any(lo <= burst.first and burst.last <= hi for lo, hi in starts) for burst in lines.bursts
+        any(
+            lo - _CLOCK_ERROR <= burst.first and burst.last <= hi + _CLOCK_ERROR
+            for lo, hi in starts
+        )
+        for burst in lines.bursts
     )
 
 
@@ -129,10 +184,15 @@ def _relevance(
         own, closeness = [*affected], max(1, closeness)
     is_connection = reports_lost_connection(lines.example) and not root_cause
     expected_effect = is_connection and not _is_of_other_service(window, lines)
-    if not (root_cause or (ongoing and (own or is_peer)) or (closeness and not expected_effect)):
+    is_late = all(each.is_exact and lines.bursts[0].first > each.until + _NEAR for each in affected)
+    if not (
+        (root_cause and not (affected and is_late))
+        or (ongoing and (own or is_peer))
+        or (closeness and not expected_effect)
+    ):
         return 0
     is_transient = is_connection or (reports_delay(lines.example) and not root_cause)
-    if is_transient and Trait.WRONG_DATA in traits.flags:
+    if is_transient and Stage.CONSENSUS <= traits.stage <= Stage.CONSISTENCY:
         return 0
     severe = lines.tally.level == "ERROR" or reports_failure(lines.example)
     onset = lines.bursts[0].first

@@ -31,8 +31,6 @@ _HINT: Final = (
 )
 _CLOCK_ERROR: Final = 1.0
 """Some products log their timestamps in whole seconds."""
-_TEST_DATA: Final = "raftfleet"
-"""A part of the name of all test data. The checks examine that data directly."""
 
 
 class _Change(NamedTuple):
@@ -117,7 +115,7 @@ def _is_of_failover(window: DrillFacts, lines: LogLines) -> bool:
     peers = (node for node in nodes if node.name != lines.tally.node)
     names = (name for peer in peers for name in (peer.name, peer.address, peer.id))
     patterns = (rf"\b{re.escape(name)}\b" for name in names if name and not name.isdigit())
-    if _TEST_DATA in text or any(re.search(pattern, text) for pattern in patterns):
+    if lines.is_provoked or any(re.search(pattern, text) for pattern in patterns):
         return True
     is_internal = unreachable_address(text) in {"", *(node.address for node in nodes)}
     return concerns_failover(f"{lines.tally.target}: {text}", connections=is_internal)

@@ -29,7 +29,6 @@ lazy from raftfleet.judge.analysis.operations import Operation
 lazy from raftfleet.judge.analysis.rejoins import Rejoin
 lazy from raftfleet.judge.analysis.write_rate import WriteRate
 
-from .causes import cause_first
 from .measure import TIMED
 from .measured import Measured
 from .request import REQUEST, NotRun
@@ -48,6 +47,7 @@ class DrillJudgement(Measured, frozen=True, dict=True):
     """The verdict, findings and measurements of one drill.
 
     Attributes:
+        findings: In the order of `cause_first`, which all outputs keep.
         evidence: Counts of what happened, such as stops and acknowledged writes.
         needed: The minimum counts that the drill requires.
         start: When the drill began, on the controller's clock.
@@ -373,7 +373,7 @@ def _look_at(drill: DrillJudgement) -> tuple[Finding, ...]:
     Only the first of them is kept, because listing all would hide the cause.
     """
     hidden = () if drill.completed else drill.of(Severity.GAP)[1:]
-    return _by_severity(cause_first([f for f in drill.findings if not any(f is h for h in hidden)]))
+    return _by_severity(f for f in drill.findings if not any(f is h for h in hidden))
 
 
 def _by_severity(findings: Iterable[Finding]) -> tuple[Finding, ...]:

@@ -11,6 +11,8 @@ variables:
   redis_sentinel_user: ""
   # The master's name in the Sentinel configuration.
   redis_sentinel_name: mymaster
+  # The path or glob of a Sentinel's log files, or `output`.
+  redis_sentinel_logs: /var/log/redis/*sentinel*.log
 
 ports: {sentinel: "{{ redis_sentinel_port }}"}
 programs:
@@ -30,6 +32,9 @@ discovery:
   files: (arguments | select('search', '[.]conf$') | list or first) + text | regex_findall('(?m)^\s*include\s+"?([^"\s]+)')
   redis_sentinel_port: port
   redis_sentinel_name: (text | regex_findall('(?m)^\s*sentinel\s+monitor\s+"?([^"\s]+)'))[0]
+  redis_sentinel_logs: >-
+    'output' if options.logfile | default(config.logfile) | default('') is match('(/dev/.*)?$')
+    else [folder, options.logfile | default(config.logfile)] | path_join
   tls:
     ports: "['sentinel'] if not plain else []"
     ca: config['tls-ca-cert-file']
@@ -76,8 +81,20 @@ status:
   follows: running | min
   voters: answer | regex_findall('\sip\s+\S+\s+(\S+)\s+\S+\s+port\s+\S+\s+(\d+)') | map('join', ':') | list + [node_id]
 
+logs:
+  files: ["{{ redis_sentinel_logs }}"]
+  line: '^\d+:[A-Z] (?P<time>\d+ \w+ \d+ \S+|\S+) (?P<level>[-.*#]) (?P<message>.*)'
+  time: "%d %b %Y %H:%M:%S.%f"
+  other_formats: true
+  zone: host
+  levels: {".": DEBUG, "-": DEBUG, "*": INFO, "#": WARN, verbose: DEBUG}
+  harmless:
+    # The steps of a failover that succeeds, and the end of a problem.
+    - ^[+]([so]down master|new-epoch|try-failover|vote-for-leader|elected-leader|selected-slave|promoted-slave|switch-master)
+    - ^[+](failover-(state|end )|config-update-from|monitor)|^-([so]down|tilt)|^Next failover delay
+    - ^WARNING|User requested shutdown|ready to exit|Sentinel ID|(Redis|Valkey) (is starting|version)|Configuration loaded
+
 stop: {signal: TERM, usually: 10}
 
 lacks:
   writes: Sentinels store no user data
-  logs: Redis drills do not need the Sentinels' logs

@@ -321,7 +321,7 @@ def test_a_limit_that_did_not_apply_is_not_tested_and_the_drill_passes() -> None
     journal = Harm(5, 0).drill("failover").stop("n3").start("n3").end().journal()
     assert judge(journal).verdict is Verdict.PASS
     assert rows(journal)["limits"] == "max_failover 5 s not tested"
-    assert "max_failover (no failover was measured)" in rows(journal)["unknown"]
+    assert "max_failover" not in rows(journal).get("unknown", "")
 
 
 def test_a_limit_is_not_met_if_nothing_was_written_during_the_fault() -> None:

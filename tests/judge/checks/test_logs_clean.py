@@ -88,8 +88,8 @@ def test_a_violation_is_shown_with_the_three_lines_that_are_most_likely_to_expla
     *hints, new_error = drill.of(Severity.WARNING)
     assert "new error" in new_error.message
     assert [finding.message.partition("told: ")[2] for finding in hints] == [
-        "just before (no log rule matches it)",
-        "a moment before (no log rule matches it)",
+        "just before",
+        "a moment before",
         "late (it had little time)",
     ]
 

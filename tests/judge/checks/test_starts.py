@@ -117,9 +117,8 @@ def test_the_error_that_repeats_in_a_crash_loop_is_quoted() -> None:
     story.let(0.5).lines("n3", "an error of a later process", level="ERROR")
     (drill,) = judge(with_changes(story.let(10).end().journal(), repeating)).drills
     (exited,) = (finding for finding in drill.findings if finding.check == "starts")
-    (quoted,) = (finding for finding in drill.findings if finding.explains)
     assert exited.message.endswith("last logged error: invalid datadir")
-    assert "invalid datadir" in quoted.message
+    assert not any(finding.explains for finding in drill.findings), "it is quoted only once"
 
 
 def failing_start() -> Story:

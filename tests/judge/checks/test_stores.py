@@ -5,6 +5,7 @@ import re
 import pytest
 from msgspec.structs import replace
 
+from raftfleet.domain.claims import unknowns
 from raftfleet.domain.values import MissingKeys
 from raftfleet.journal import Journal
 from raftfleet.journal import events as ev
@@ -368,13 +369,18 @@ def verdict_lines(journal: Journal) -> dict[str, str]:
     return {answer.about: answer.text for answer in result_rows(summary)}
 
 
-def test_the_verdict_says_why_hashes_were_not_compared() -> None:
-    assert "hashes" not in str(verdict_lines(digested(("n1", 0, "aa"), ("n2", 0, "aa"))))
-    assert "compacted" in verdict_lines(digested(("n1", 5, "aa"), ("n2", 0, "bb")))["unknown"]
+def test_the_details_say_why_hashes_were_not_compared() -> None:
+    def reasons(journal: Journal) -> list[str]:
+        assert "hashes" not in str(verdict_lines(journal))
+        claims = unknowns(judge(journal).drills[0].claims)
+        return [claim.reason for claim in claims if claim.subject == "hashes"]
+
+    assert reasons(digested(("n1", 0, "aa"), ("n2", 0, "aa"))) == []
+    assert "compacted" in reasons(digested(("n1", 5, "aa"), ("n2", 0, "bb")))[0]
     cluster = story().read()
     for name in cluster.nodes:
         cluster.record(ev.ReadMissed(node=name, what="digest", reason="too large", round=1))
-    assert "not compared: hashes (too large)" in verdict_lines(cluster.end().journal())["unknown"]
+    assert reasons(cluster.end().journal()) == ["too large"]
 
 
 def test_a_loss_in_an_incomplete_read_is_shown_as_a_lower_bound() -> None:

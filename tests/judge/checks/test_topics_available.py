@@ -7,6 +7,7 @@ import pytest
 from raftfleet.cluster.selection import RaftView
 from raftfleet.commands.validate.record import Attempt
 from raftfleet.commands.validate.result import attempt_result
+from raftfleet.domain.claims import unknowns
 from raftfleet.features.topics.events import DataLeaderSelected, TopicsListed, TopicsMoved
 from raftfleet.features.topics.result import Topics
 from raftfleet.features.topics.tasks import data_leader
@@ -91,9 +92,9 @@ def test_listed_queues_are_measured_by_their_nodes_and_reported_as_unobserved() 
     story = BrokerStory().drill()
     story.record(TopicsListed(node="n2", replicas={"tasks": 1, "events": 3, "raftfleet-1": 1}))
     story.record(TopicsListed(node="n3", replicas={"elsewhere": 1, "events": 3}))
-    (finding,) = findings(down_for_40_s(story, "n2"))
+    (finding,) = findings(drill := down_for_40_s(story, "n2"))
     assert finding.message.startswith("tasks had too few replicas")
-    assert "elections of events (their leaders were not observed)" in row(story, "unknown")
+    assert "elections of events" in {claim.subject for claim in unknowns(drill.claims)}
 
 
 def test_a_raft_group_that_no_node_lists_is_not_a_queue() -> None:

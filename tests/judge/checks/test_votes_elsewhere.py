@@ -58,7 +58,7 @@ def test_a_missing_failover_explains_damage_only_with_a_coordinator(ask: Ask, ch
         return [finding.check for finding in causes(findings)]
 
     assert first_causes(Votes(Chooser.WATCHERS, replicas=0)) == ["leader-moves"]
-    assert first_causes(Votes()) == [check, "leader-moves"]
+    assert first_causes(Votes()) == ["leader-moves", check]
 
 
 def test_sentinels_that_never_fail_over_are_a_violation(ask: Ask) -> None:

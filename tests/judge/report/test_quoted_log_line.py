@@ -3,16 +3,18 @@
 import io
 
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.commands.validate.outcomes import DrillResult
 from raftfleet.commands.validate.record import Attempt
 from raftfleet.commands.validate.result import attempt_result
 from raftfleet.commands.validate.wording import remarks
+from raftfleet.journal import events as ev
 from raftfleet.judge.report.markdown import markdown
 from raftfleet.judge.report.terminal import Terminal
 from raftfleet.judge.report.verdict_screen import show_verdict_screen
 from raftfleet.judge.verdict import Severity, Verdict, judge
-from raftfleet.testing.journal import Story
+from raftfleet.testing.journal import Story, with_changes
 lazy from raftfleet.journal import Journal
 
 NOAUTH = "Unexpected reply to PSYNC from master: -NOAUTH Authentication required."
@@ -112,3 +114,44 @@ def test_neither_a_delay_nor_an_empty_line_explains_lost_data(message: str, coun
     story = Story().running().drill("writes-survive").writer("n1").write("key", "1").let(30)
     del story.stored["n3"]["key"]
     assert len(quoted(story.lines("n3", message).read().let(1).end().journal())) == count
+
+
+@pytest.mark.parametrize(
+    "message",
+    [
+        'relation "public.raftfleet" does not exist',
+        "canceling statement due to user request",
+        "If this has occurred more than once some data might be corrupted",
+    ],
+)
+def test_neither_a_reaction_to_raftfleet_nor_a_routine_hint_is_quoted(message: str) -> None:
+    level = "INFO" if message.startswith("If") else "ERROR"
+    assert message not in str(quoted(failed_with(message, level)))
+
+
+def test_a_directory_named_raftfleet_is_no_test_data() -> None:
+    message = "open /srv/raftfleet/n2/wal: permission denied"
+    assert message in quoted(failed_with(message, "ERROR"))[0]
+
+
+@pytest.mark.parametrize(
+    ("mark", "count", "is_quoted"),
+    [("names_controller", 40, False), ("logged_before", 3, False), ("logged_before", 40, True)],
+)
+def test_a_line_of_an_earlier_log_is_new_only_if_it_had_stopped(
+    mark: str, count: int, is_quoted: bool
+) -> None:
+    def marked(event: ev.Event) -> ev.Event:
+        return replace(event, **{mark: True}) if isinstance(event, ev.LogTally) else event
+
+    story = Story().running().drill("leader-moves").let(5).stop("n1")
+    story.lines("n2", AUDIT, level="ERROR", first=2, last=40, count=count)
+    assert bool(quoted(with_changes(story.let(120).end().journal(), marked))) is is_quoted
+
+
+@pytest.mark.parametrize(("level", "count"), [("INFO", 0), ("ERROR", 1)])
+def test_a_remark_during_a_successful_start_is_not_quoted(level: str, count: int) -> None:
+    story = Story().running().drill("writes-survive").writer("n1").write("key", "1").let(30)
+    story.stop("n3").let(1).lines("n3", "cannot raise the limit: not permitted", level=level)
+    del story.start("n3").let(5).stored["n3"]["key"]
+    assert len(quoted(story.read().let(1).end().journal())) == count

@@ -12,9 +12,9 @@ from raftfleet.judge.report.feature_report import feature_reports
 from raftfleet.judge.report.many_failovers import describe_dynamic
 from raftfleet.judge.report.table_cells import wide_table_cells
 from raftfleet.judge.report.verdict_lines import headline, result_rows
-from raftfleet.judge.verdict import Finding, Judgement, Severity, cause_first
 from raftfleet.util.suggestions import shell_words
 lazy from raftfleet.journal.reader import Journal
+lazy from raftfleet.judge.verdict import Judgement
 
 from .exceeded_limits import exceeded_limits
 from .failover_rows import failover_rows
@@ -76,7 +76,6 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         drills=[wide_table_cells(drill) for drill in summary.drills],
         judgement=judgement,
         claim_cells=_claim_cells,
-        by_severity=_by_severity,
         timeline=drawn,
         moment=moment,
         legend=[*leaders, *_LEGEND, *(entry for entry in optional if entry[0] in kinds)],
@@ -118,8 +117,3 @@ def _logs(journal: Journal) -> dict[str, list[str]]:
         if log.kept and log.lines and log.kept not in of_node:
             of_node.append(log.kept)
     return kept
-
-
-def _by_severity(findings: Sequence[Finding]) -> list[Finding]:
-    """Return the findings, causes first, omitting those that are only informational notes."""
-    return [finding for finding in cause_first(findings) if finding.severity is not Severity.NOTE]
