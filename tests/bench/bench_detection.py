@@ -51,7 +51,7 @@ def raftfleet(series: list[list[Sample]]) -> list[int | None]:
 
 
 def otava(series: list[list[Sample]]) -> list[int | None]:
-    values = json.dumps([[sample.seconds for sample in samples] for samples in series])
+    values = json.dumps([[sample.midpoint for sample in samples] for samples in series])
     command = [peer("python"), "-P", "-Wignore", str(Path(__file__).with_name("otava_alarms.py"))]
     return list(json.loads(subprocess.check_output(command, input=values, text=True)))
 

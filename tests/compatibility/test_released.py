@@ -142,11 +142,11 @@ WITH_NEW_WARNING = {"redis-switchover": "reads-current"}
 """1.0.0 does not report the stale reads from a former master."""
 CORRECTED_RANGES = {
     "etcd-endpoints": re.compile(
-        r"/endpoints/1/(counted_)?outage.*/1 was|raftfleet_endpoint_outage"
+        r"/endpoints/1/(counted_)?outage.*/[01] was|raftfleet_endpoint_outage"
     ),
     "kafka-messaging": re.compile(r"/timelines/0/groups/\d/(elected|agreed)/"),
 }
-"""1.0.0 ignores a late acknowledgement before an outage, and inverts the times of a handover."""
+"""1.0.0 ignores a late acknowledgement before an outage, splits one at a late write, and inverts the times of a handover."""
 QUOTED_LINES = re.compile(r'check="logs-clean".*severity="warning"')
 LATE_STATUS = re.compile(r"gave no status response|responded slowly|check=.evidence")
 
@@ -172,6 +172,10 @@ def comparable(name: str, derived: dict[str, Any]) -> dict[str, Any]:
     return derived
 
 
+MIDPOINTS = re.compile(
+    r"/raftfleet_(failover(_agreed)?|exit_latency|rejoin|outage)(_last|_node)?_seconds(_sum|_bucket)?[{]"
+)
+"""The metrics that were the midpoint of a range up to 1.6, and are now its upper bound."""
 PROSE = re.compile(r"/(message|hint|recommendations/\d+/evidence)$")
 
 
@@ -183,6 +187,10 @@ def changed(released: Any, now: Any, at: str = "") -> Iterator[str]:
     elif isinstance(released, list) and isinstance(now, list) and len(released) == len(now):
         for index, pair in enumerate(zip(released, now, strict=True)):
             yield from changed(*pair, f"{at}/{index}")
+    elif MIDPOINTS.search(at) and now != "missing" and "_bucket{" in at:
+        yield from [f"{at} has risen"] * (float(now) > float(released))
+    elif MIDPOINTS.search(at) and now != "missing":
+        yield from [f"{at} has fallen"] * (float(now) < float(released) - 1e-6)
     elif released != now and not PROSE.search(at):
         yield f"{at} was {released}, is {now}"
 

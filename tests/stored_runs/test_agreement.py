@@ -176,7 +176,7 @@ def assert_same_samples(shown: Outputs, drill, run) -> None:
         assert slowest == json_interval(drill.timings[measure].bounds)[1] or not is_whole
     exported = {(*s.labels[-2:], s.value) for s in shown.metric("drill_run_timing_seconds")}
     if not shown.result.drills[1:]:
-        assert exported == {(s.measure, s.kind, s.reported) for s in run.samples if s.reported}
+        assert exported == {(s.measure, s.kind, s.hi) for s in run.samples if s.hi}
 
 
 def assert_same_final_state(shown: Outputs) -> None:
@@ -234,7 +234,7 @@ def test_a_new_timing_of_a_feature_reaches_every_output(tmp_path, monkeypatch) -
     assert words("warm_up: 7.2-7.4 s (app)") in shown.suites[0]
     assert wording.cells(shown.attempt)["warm_up"] == "7.2-7.4 s (app)"
     assert shown.history[0].samples[-1].measure == "warm_up"
-    assert shown.metric("drill_run_timing_seconds")[-1].value == pytest.approx(7.3)
+    assert shown.metric("drill_run_timing_seconds")[-1].value == pytest.approx(7.4)
 
 
 @pytest.mark.parametrize(

@@ -100,7 +100,11 @@ groups:
               "budget", "outage", "", ""
             )
             or label_replace(
-              max without (instance, job) (raftfleet_failover_last_seconds > raftfleet_failover_predicted_max_seconds),
+              max without (instance, job) (raftfleet_failover_last_seconds > raftfleet_failover_predicted_max_seconds)
+              unless on (cluster, drill, group, cause) ( # only the upper bound of the measured range is too high
+                raftfleet_failover_predicted_max_seconds
+                >= on (cluster, drill) group_left max by (cluster, drill) (raftfleet_failover_counted_min_seconds)
+              ),
               "budget", "timing", "", ""
             )
             or label_replace(max without (instance, job) (raftfleet_drill_censored_failovers), "budget", "watch", "", "")

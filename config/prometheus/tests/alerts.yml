@@ -124,7 +124,9 @@ tests:
     interval: 1m
     input_series:
       - series: raftfleet_failover_last_seconds{cluster="raft",drill="a-remove",group="data",cause="stop"}
-        values: 33 50
+        values: 45 50
+      - series: raftfleet_failover_counted_min_seconds{cluster="raft",drill="a-remove"}
+        values: 33 49
       - series: raftfleet_failover_predicted_max_seconds{cluster="raft",drill="a-remove",group="data",cause="stop"}
         values: 40.75 40.75
     alert_rule_test:

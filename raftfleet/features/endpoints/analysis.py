@@ -204,14 +204,15 @@ class _Endpoint:
         )
         # A client that sends one write at a time has no exact schedule.
         delay = _LATE_IN_SEQUENCE if described.standard else _LATE
-        late = [(w.intended, w.sent) for w in self._writes if w.sent - w.intended > delay]
+        self._late = [(w.intended, w.sent) for w in self._writes if w.sent - w.intended > delay]
         no_tunnel = [
             (event.since - _SHORTEST, event.t + _SHORTEST)  # covers the time between operations
             for event in self._of(ev.EndpointTunnelFailed)
         ]
         self._via_down = via_host_down(window, described.endpoint)
         unsent = window.observation_gaps.unsent()
-        self._unobserved = joined([*late, *no_tunnel, *unsent, *self._via_down])
+        self._unsent = joined([*no_tunnel, *unsent, *self._via_down])
+        self._unobserved = joined([*self._late, *self._unsent])
 
     def _of[E: Event](self, kind: type[E], connection: str = "") -> list[E]:
         return [
@@ -291,7 +292,7 @@ class _Endpoint:
         stops = self._of(ev.EndpointWriterStopped, connection)
         paused = [(stop.t, start.t) for stop, start in zip(stops, restarts, strict=False)]
         client = PeriodicClient(
-            self._window, first.period, unobserved=self._unobserved, paused=paused
+            self._window, first.period, unobserved=self._unsent, paused=paused, late=self._late
         )
         writes = self._of(ev.EndpointWrite, connection)
         for gap in client.outages(

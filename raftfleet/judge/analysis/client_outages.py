@@ -13,7 +13,7 @@ from raftfleet.util.record import Record
 
 from .distance import request_delay
 from .outage_meter import Excluded, OutageMeter, Pause, Successes
-from .spans import TimeSpan, joined, total, within
+from .spans import TimeSpan, joined, longer, total, within, without
 lazy from .drill import DrillFacts
 
 __all__ = ["Attempt", "ClientOutage", "PeriodicClient", "excluded_in"]
@@ -69,7 +69,8 @@ class PeriodicClient:
     """A client that sends a request every ``period`` seconds.
 
     ``unobserved`` adds the client's own observation gaps to those of the drill. ``paused`` are the
-    periods in which it was stopped on purpose. With ``polls``, each request samples a state at an
+    periods in which it was stopped on purpose, and ``late`` those by which it was behind its
+    schedule. With ``polls``, each request samples a state at an
     unknown moment, so that a slow success is not an outage.
     """
 
@@ -80,6 +81,7 @@ class PeriodicClient:
         *,
         unobserved: Iterable[TimeSpan] = (),
         paused: Sequence[TimeSpan] = (),
+        late: Sequence[TimeSpan] = (),
         polls: bool = False,
     ) -> None:
         self._drill = drill
@@ -89,7 +91,8 @@ class PeriodicClient:
         self._meter = OutageMeter(
             drill.observation_gaps.suspensions,
             drill.derived(_gaps_of_controller),
-            joined(unobserved),
+            joined([*unobserved, *longer(_OVERDUE, late)]),
+            joined(late),
         )
 
     def outages(
@@ -126,6 +129,9 @@ class PeriodicClient:
             is_open=is_open,
             idle=self._paused,
         )
+        if seen.lapses:  # a delay cannot have prolonged an outage that a later failure confirms
+            last_failed = max((each.sent for each in attempts if each.ok is False), default=start)
+            seen = replace(seen, lapses=within(seen.lapses, last_failed, end))
         if delay:
             seen = replace(seen, delay=delay + self._detours(attempts, delay))
         bounds = counted = seen.duration()
@@ -133,7 +139,7 @@ class PeriodicClient:
             counted = seen.duration(excluded_in(self._drill))
         unobserved = seen.gaps or within(self._meter.unobserved, start, end)
         has_gaps = bool(unobserved) or any(attempt.ok is None for attempt in attempts)
-        confirmed = max(0.0, total(seen.certain) - seen.delay)
+        confirmed = max(0.0, total(without(seen.certain, seen.lapses)) - seen.delay)
         return ClientOutage(start, end, ended, bounds, counted, confirmed, errors, has_gaps)
 
     def _detours(self, attempts: Sequence[Attempt], delay: float) -> float:

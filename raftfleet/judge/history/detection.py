@@ -6,6 +6,7 @@ any length. A reported change never disappears or moves when later runs are adde
 
 import math
 from itertools import accumulate
+from statistics import median
 from typing import Final
 
 import msgspec
@@ -48,7 +49,10 @@ class Reading(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class Shift(msgspec.Struct, kw_only=True):
-    """A change of level between two consecutive readings. See `model.Change` for the fields."""
+    """A change of level between two consecutive readings. See `model.Change` for the fields.
+
+    ``before`` and ``after`` are medians of midpoints, and ``upper`` has those of the upper bounds.
+    """
 
     last_before: Reading
     first_after: Reading
@@ -59,6 +63,17 @@ class Shift(msgspec.Struct, kw_only=True):
     runs_before: int
     runs_after: int
     recovered: float | None = None
+    upper: tuple[float, float] | None = None
+
+    @property
+    def medians(self) -> tuple[float, float]:
+        """The medians to report. Releases up to 1.6 stored only those of the midpoints."""
+        if self.upper:
+            return self.upper
+        faster, slower = sorted((self.before, self.after))
+        is_undetected = not (self.last_before if self.slower else self.first_after).sample.lo
+        faster *= 2 if is_undetected and 2 * faster < slower else 1
+        return (faster, slower) if self.slower else (slower, faster)
 
 
 class Detector(msgspec.Struct):
@@ -80,8 +95,8 @@ class Detector(msgspec.Struct):
         del self.readings[_FIRST:-_LATEST]
         if len(self.readings) >= RUNS_TO_COMPARE:
             self._find_shift()
-        current = level(kept.sample for kept in self.readings)
-        for shift in self._recovered_at(current):
+        current = [kept.sample for kept in self.readings]
+        for shift in self._recovered_at(level(current)):
             shift.recovered = reading.at
         self._update_latest(current, self.count)
 
@@ -99,11 +114,13 @@ class Detector(msgspec.Struct):
             or (improved and not is_relevant(shift.before, seconds))
         ]
 
-    def _update_latest(self, seconds: float, runs: int) -> None:
+    def _update_latest(self, samples: list[Sample], runs: int) -> None:
         """Refine the size of the latest change, for as long as the change lasts."""
         for latest in self.shifts[-1:]:
+            seconds = level(samples)
             if latest.recovered is None and (seconds > latest.before) == latest.slower:
                 latest.after, latest.runs_after = seconds, runs
+                latest.upper = latest.upper and (latest.upper[0], _upper(samples))
 
     def _find_shift(self) -> None:
         best, size = self._best_split(), len(self.readings)
@@ -124,9 +141,9 @@ class Detector(msgspec.Struct):
         return compare_samples(before, after, criteria) in {Outcome.SLOWER, Outcome.FASTER}
 
     def _shift_at(self, split: int) -> None:
-        before, after = map(level, self._sides(split))
-        runs = len(self.readings) - split
-        self._update_latest(before, self.count - runs)
+        earlier, later = self._sides(split)
+        before, after, runs = level(earlier), level(later), len(later)
+        self._update_latest(earlier, self.count - runs)
         self.shifts.append(
             Shift(
                 last_before=self.readings[split - 1],
@@ -137,6 +154,7 @@ class Detector(msgspec.Struct):
                 after=after,
                 runs_before=self.count - runs,
                 runs_after=runs,
+                upper=(_upper(earlier), _upper(later)),
             )
         )
         self.readings, self.count = self.readings[split:], runs
@@ -157,3 +175,7 @@ class Detector(msgspec.Struct):
             s for s in fit if readings[s].state != readings[s - 1].state and fit[s] >= good
         ]
         return max(explained or fit, key=fit.__getitem__)
+
+
+def _upper(samples: list[Sample]) -> float:
+    return median([sample.hi for sample in samples])

@@ -104,7 +104,7 @@ def samples_of(drill: DrillJudgement, timing: Timing | None = None) -> tuple[Sam
     failovers = list(_failovers(drill, timing))
     samples = [*failovers, *_exits(drill), *_tracked(drill, failovers), *_rejoins(drill)]
     samples += _unfinished(drill)
-    longest = {(s.measure, s.kind): s for s in sorted(samples, key=lambda sample: sample.seconds)}
+    longest = {(s.measure, s.kind): s for s in sorted(samples, key=lambda sample: sample.hi)}
     measured = (sample for sample in longest.values() if math.isfinite(sample.hi))
     return tuple(sorted(measured, key=lambda s: (measure_order(s.measure), s.kind)))
 

@@ -93,8 +93,8 @@ class Point(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def seconds(self) -> float:
-        """The measured duration."""
-        return self.sample.reported
+        """The upper bound of the measured duration."""
+        return self.sample.hi
 
     @property
     def limit(self) -> float | None:
@@ -163,19 +163,12 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def ratio(self) -> float:
         """The size of the change. It is above 1 for a regression."""
-        return self._ratio_to(self.after)
+        return ratio_of(self.before, self.after)
 
     @property
     def current_ratio(self) -> float:
         """The size of the change after any partial recovery."""
-        return self._ratio_to(self.remaining or self.after)
-
-    def _ratio_to(self, after: float) -> float:
-        """An undetected duration counts with its upper bound, which is twice its midpoint."""
-        faster, slower = sorted((self.before, after))
-        if self.undetected and 2 * faster < slower:
-            faster *= 2
-        return ratio_of(faster, slower) if after > self.before else ratio_of(slower, faster)
+        return ratio_of(self.before, self.remaining or self.after)
 
     @property
     def date(self) -> str:

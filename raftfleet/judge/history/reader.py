@@ -107,13 +107,14 @@ class _DrillReader:
         for key in sorted(points, key=lambda key: (measure_order(key[0]), key[1])):
             detector = self._detectors.get(key, Detector())
             shifts = detector.shifts
-            changes = tuple(self._change(shift, shifts[-1].after) for shift in shifts)
+            changes = tuple(self._change(shift, shifts[-1].medians[1]) for shift in shifts)
             yield Series(
                 self._label, self._drill, *key, tuple(points[key]), changes, detector.total
             )
 
     def _change(self, shift: Shift, latest: float) -> Change:
-        is_reduced = shift.recovered is None and shift.before < latest < shift.after
+        before, after = shift.medians
+        is_reduced = shift.recovered is None and before < latest < after
         first, acceptance = shift.first_after, self._acceptance(shift) if shift.slower else None
         status = Status.ACCEPTED if acceptance else Status.OPEN if shift.slower else Status.IMPROVED
         return Change(
@@ -123,8 +124,8 @@ class _DrillReader:
             kind=first.sample.kind,
             at=first.at,
             detected=shift.detected,
-            before=shift.before,
-            after=shift.after,
+            before=before,
+            after=after,
             last_before=shift.last_before.run,
             first_after=first.run,
             runs_before=shift.runs_before,

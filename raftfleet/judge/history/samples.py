@@ -30,7 +30,8 @@ OUTAGE_NAMES: Final = {
 class Sample(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """A drill's longest duration of one kind. It lies between ``lo`` and ``hi`` seconds.
 
-    A drill has one sample of each kind, because its measurements are not independent.
+    A drill has one sample of each kind, because its measurements are not independent. Every output
+    reports ``hi``, which also has to meet a limit, so that no timing is understated.
 
     Attributes:
         measure: One of `MEASURES`, or the key of a feature's tracked measurement.
@@ -49,19 +50,14 @@ class Sample(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     expected: float = 0.0
 
     @property
-    def seconds(self) -> float:
-        """The midpoint of the bounds."""
+    def midpoint(self) -> float:
+        """The estimate for the statistical tests. A busy controller affects it less than ``hi``."""
         return (self.lo + self.hi) / 2
-
-    @property
-    def reported(self) -> float:
-        """The value for gauges, JSON and CSV: the midpoint, or 0 if no outage was detected."""
-        return self.seconds if self.lo or self.measure != "outage" else 0.0
 
     @property
     def per_election(self) -> float:
         """The duration of one election round, which a split vote does not double."""
-        return (self.lo + self.hi) / 2 / self.elections
+        return self.midpoint / self.elections
 
 
 def measure_order(measure: str) -> tuple[int, str]:
@@ -79,16 +75,13 @@ def timing_name(measure: str, kind: str) -> str:
 def median_text(samples: Sequence[Sample]) -> str:
     """Format the median duration of samples."""
     undetected = not median(sample.lo for sample in samples)
-    return duration_text(median(sample.seconds for sample in samples), undetected=undetected)
+    return duration_text(median(sample.hi for sample in samples), undetected=undetected)
 
 
 def duration_text(seconds: float, *, undetected: bool = False) -> str:
-    """Format a duration, such as "3.1 s" or "11 ms".
-
-    An ``undetected`` duration is the midpoint between 0 and an upper bound, which is shown instead.
-    """
+    """Format a duration, such as "3.1 s", or as "< 11 ms" if it is ``undetected``."""
     if undetected and seconds:
-        return f"< {duration_text(2 * seconds)}"
+        return f"< {duration_text(seconds)}"
     return f"{seconds:.1f} s" if round(seconds, 3) >= 1 else f"{seconds * 1000:.0f} ms"
 
 

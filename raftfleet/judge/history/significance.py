@@ -97,8 +97,8 @@ def is_relevant(before: float, after: float) -> bool:
 
 
 def level(samples: Iterable[Sample]) -> float:
-    """Return the median duration in seconds."""
-    return median([sample.seconds for sample in samples])
+    """Return the median of the samples' midpoints, in seconds."""
+    return median([sample.midpoint for sample in samples])
 
 
 def ratio_of(before: float, after: float) -> float:
@@ -131,7 +131,7 @@ def _is_significant(fast: Sequence[Sample], slow: Sequence[Sample], criteria: Cr
     samples = [*fast, *slow]
     tests = (
         ([sample.per_election for sample in samples], criteria.alpha),
-        ([sample.seconds for sample in samples], criteria.alpha * _WITH_SPLIT_VOTES),
+        ([sample.midpoint for sample in samples], criteria.alpha * _WITH_SPLIT_VOTES),
     )
     return min(len(fast), len(slow)) >= criteria.samples and any(
         _t_test(logarithms(durations), len(fast), criteria.margin) <= alpha

@@ -141,5 +141,5 @@ def _failover_time_text(failover: Failover | None) -> str:
     """
     if failover is None or failover.elected is None or failover.unobserved:
         return ""
-    seconds = failover.elected.middle
+    seconds = failover.elected.hi
     return f", {seconds:.2f} s after the {failover.counts_from} of {failover.victim}"

@@ -143,7 +143,7 @@ def _failover(failover: Failover, labels: Labels, offset: float) -> Iterator[Sam
         agreed = None  # an observation gap began after the election
     for name, lasted in (("", elected), ("agreed_", agreed)):
         if lasted is not None and math.isfinite(lasted.hi):
-            seconds = lasted.middle
+            seconds = lasted.hi
             yield Sample(f"raftfleet_failover_{name}seconds", labels, seconds, at)
             yield Sample(f"raftfleet_failover_{name}last_seconds", labels, seconds, at)
 
@@ -196,7 +196,7 @@ def _exits(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[Sam
     slowest: dict[str, float] = {}
     for exit_ in drill.exits:
         if exit_.latency and not exit_.latency.imprecise and exit_.kind is not ExitClass.NONE:
-            series, seconds = (*labels, str(exit_.kind)), exit_.latency.middle
+            series, seconds = (*labels, str(exit_.kind)), exit_.latency.hi
             at = exit_.at.hi + offset if exit_.at else 0.0
             yield Sample("raftfleet_exit_latency_seconds", series, seconds, at)
             yield Sample("raftfleet_exit_latency_last_seconds", series, seconds, at)
@@ -212,8 +212,8 @@ def _rejoins(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
         yield Sample("raftfleet_rejoins_censored", series, lasted is None)
         if lasted is not None and not lasted.imprecise and rejoin.caught_up is not None:
             at = rejoin.caught_up.hi + offset
-            yield Sample("raftfleet_rejoin_seconds", series, lasted.middle, at)
-            yield Sample("raftfleet_rejoin_last_seconds", series, lasted.middle, at)
+            yield Sample("raftfleet_rejoin_seconds", series, lasted.hi, at)
+            yield Sample("raftfleet_rejoin_last_seconds", series, lasted.hi, at)
 
 
 def _logs(journal: Journal, span: Span, labels: Labels) -> Iterator[Sample]:
@@ -241,8 +241,8 @@ def _outages(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
         yield Sample("raftfleet_outages_unobserved", labels, bool(outage.gaps))
         if outage.ended and not outage.gaps:
             at = outage.end + offset
-            yield Sample("raftfleet_outage_seconds", labels, outage.seconds, at)
-            yield Sample("raftfleet_outage_last_seconds", labels, outage.seconds, at)
+            yield Sample("raftfleet_outage_seconds", labels, outage.bounds.hi, at)
+            yield Sample("raftfleet_outage_last_seconds", labels, outage.bounds.hi, at)
     if everywhere or drill.evidence.get("acknowledged_writes"):
         longest = max((each.lead + each.seconds + each.hidden for each in everywhere), default=0.0)
         yield Sample("raftfleet_outage_longest_seconds", labels, longest)

@@ -180,7 +180,7 @@ _TABLE = {
                first_observation_of="raftfleet_failover_seconds",
                help="Unix time of the first observation in raftfleet_failover_seconds."),
         Metric("raftfleet_failover_last_seconds", G, _FAILOVER,
-               help="Duration of the Raft group's latest failover (midpoint of the measured "
+               help="Duration of the Raft group's latest failover (upper bound of the measured "
                     "range)."),
         Metric("raftfleet_failover_agreed_seconds", H, _FAILOVER,
                help="Time from the loss of a Raft group's leader until a majority of the live "
@@ -231,7 +231,7 @@ _TABLE = {
                help="Duration of the drill's latest write outage."),
         Metric("raftfleet_outage_longest_seconds", G, _DRILL,
                help="Longest write outage in the drill's latest run, including observation gaps. "
-                    "0 if there was no outage."),
+                    "0 if no outage was detected."),
         Metric("raftfleet_outage_longest_min_seconds", G, _DRILL,
                help="Lower bound of the longest write outage. It is below "
                     "raftfleet_outage_longest_seconds only if there were observation gaps, or "
@@ -261,10 +261,10 @@ _TABLE = {
                first_observation_of="raftfleet_exit_latency_seconds",
                help="Unix time of the first observation in raftfleet_exit_latency_seconds."),
         Metric("raftfleet_exit_latency_last_seconds", G, _EXIT,
-               help="Time from the signal to the latest process exit, by exit class (midpoint of "
+               help="Time from the signal to the latest process exit, by exit class (upper bound of "
                     "the measured range)."),
         Metric("raftfleet_exit_latency_node_seconds", G, (*_DRILL, "node"),
-               help="Duration of the node's slowest shutdown in the drill's latest run (midpoint "
+               help="Duration of the node's slowest shutdown in the drill's latest run (upper bound "
                     "of the measured range). Excludes kills and crashes."),
         Metric("raftfleet_exit_budget_seconds", G, _DRILL,
                help="The drill's limit for the duration of a shutdown, if it has one."),
@@ -283,7 +283,7 @@ _TABLE = {
                help="Unix time of the first observation in raftfleet_rejoin_seconds."),
         Metric("raftfleet_rejoin_last_seconds", G, (*_DRILL, "cause"),
                help="Time until the most recently started node was ready and had caught up "
-                    "(midpoint of the measured range)."),
+                    "(upper bound of the measured range)."),
         Metric("raftfleet_rejoins_censored", C, (*_DRILL, "cause"),
                help="Number of times that a node had not caught up when it was stopped again or "
                     "observation ended."),
@@ -299,7 +299,7 @@ _TABLE = {
                     "regressions."),
         Metric("raftfleet_timing_seconds", G, (*_TIMING, "statistic"), kept=True,
                help="Median (p50) and 95th percentile (p95) of a timing, over the runs since its "
-                    "latest change, and over at most 30 runs. A run without an outage counts as 0."),
+                    "latest change, and over at most 30 runs. Each run counts with its upper bound."),
         Metric("raftfleet_timing_regression_ratio", G, (*_TIMING, "change"), kept=True,
                help="Factor by which a timing has become slower. The series ends when the timing "
                     "recovers or the regression is accepted."),

@@ -101,7 +101,7 @@ def per_run_samples(
         started = dt.datetime.fromtimestamp(run.started, dt.UTC).isoformat(timespec="milliseconds")
         for timing in run.samples:
             series = (*labels, started, timing.measure, timing.kind)
-            yield Sample("raftfleet_drill_run_timing_seconds", series, timing.reported)
+            yield Sample("raftfleet_drill_run_timing_seconds", series, timing.hi)
 
 
 def _product_labels(described: ClusterDescribed) -> tuple[str, str]:

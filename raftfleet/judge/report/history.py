@@ -137,7 +137,7 @@ def write_csv(history: History, out: TextIO) -> None:
                 s.measure,
                 _cell(s.kind),
                 _cell(s.node),
-                round(s.reported, 6),
+                round(s.hi, 6),
                 s.lo,
                 s.hi,
                 run.limits.get(s.measure),

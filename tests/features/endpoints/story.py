@@ -47,7 +47,11 @@ class EndpointStory:
                 common = {"connection": connection, "key": key, "sent": sent}
                 if connection in failing and self.number % every == 0:
                     self.record(
-                        ev.EndpointWrite, intended=sent, outcome="refused", reason=ERROR, **common
+                        ev.EndpointWrite,
+                        intended=sent - late,
+                        outcome="refused",
+                        reason=ERROR,
+                        **common,
                     )
                 else:
                     self.record(ev.EndpointWrite, intended=sent - late, outcome="ok", **common)

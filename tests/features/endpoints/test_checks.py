@@ -36,6 +36,13 @@ def rows(journal: Journal) -> dict[str, str]:
     return {row.about: row.text for row in result_rows(judge(journal).summary)}
 
 
+@pytest.mark.parametrize(("late", "verdict"), [(0.4, "fail"), (1.5, "inconclusive")])
+def test_only_a_long_delay_of_a_write_can_hide_a_recovery(late: float, verdict: str) -> None:
+    story = started(outage=5).run(3, *BOTH)
+    story.story.let(late)
+    assert judge(story.run(0.1, *BOTH, late=late).run(3, *BOTH).wait().end()).verdict == verdict
+
+
 def test_an_outage_within_the_limit_is_measured_and_passes(ask: Ask) -> None:
     journal = started(outage=3).run(2, *BOTH).wait().end()
     assert ask("endpoints", journal) == []

@@ -4,8 +4,10 @@ import random
 lazy from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.judge.history import Acceptance, Sample, Status, read_history
+from raftfleet.judge.history.detection import Detector, Reading
 from raftfleet.judge.history.writer import accept
 from raftfleet.testing.history import make_history, nightly, noisy
 
@@ -91,3 +93,16 @@ def test_an_irrelevant_remainder_keeps_no_regression_open(
 ) -> None:
     history = make_history(path, nightly(exit=[before] * 20 + [9.0] * 5 + [after] * 5))
     assert [change.status for change in history.changes] == ["recovered", "improved"]
+
+
+def test_a_change_reports_upper_bounds_and_narrower_ranges_are_none() -> None:
+    def shifts(*bounds: tuple[float, float]) -> list:
+        detector = Detector()
+        for number, (lo, hi) in enumerate(pair for pair in bounds for _ in range(12)):
+            detector.add(Reading(str(number), number, 0, Sample("outage", "", lo, hi)))
+        return detector.shifts
+
+    assert shifts((24, 108), (107, 108)) == []
+    (shift,) = shifts((0, 0.75), (20, 30))
+    assert shift.medians == (0.75, 30)
+    assert replace(shift, upper=None).medians == (0.75, 25)  # as 1.6 has stored it

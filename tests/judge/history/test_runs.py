@@ -57,7 +57,7 @@ def test_a_regression_is_reported_until_it_is_accepted_and_fails_only_on_request
     run(["report", "run-3"])
     files = [Path("runs/run-3", name).read_text() for name in ("summary.json", "report.html")]
     for text in (*files, junit_xml(warned.journal), " ".join(capsys.readouterr().out.split())):
-        assert "3.1x slower since" in text
+        assert "3.0x slower since" in text
         assert "election-timeout changed from 1000 to 2500" in text
 
 
@@ -140,7 +140,7 @@ def test_compare_distinguishes_a_split_vote_from_a_slower_cluster(
     assert run(["compare", str(JOURNALS / "plain"), str(JOURNALS / "slower")]) == 3
     worse = capsys.readouterr().out.partition("too few samples")[0]
     assert "election-timeout changed from 1000 to 2500" in worse
-    assert "exit (follower): 1.6 s, was 11 ms" in worse
+    assert "exit (follower): 1.6 s, was 12 ms" in worse
 
 
 def test_compare_and_export_accept_a_validation(path: Path) -> None:

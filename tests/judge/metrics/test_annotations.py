@@ -28,7 +28,7 @@ def test_a_drill_with_a_failover() -> None:
     assert list(found) == [
         "drill told: pass",
         "INT to n1, until it exited",
-        "data: n2 is leader in term 2, 5.09 s after the exit of n1",
+        "data: n2 is leader in term 2, 5.10 s after the exit of n1",
     ]
     drill, stop, election = found.values()
     assert drill.begin == pytest.approx(begun)

@@ -292,7 +292,7 @@ def test_a_partly_recovered_regression_has_its_remaining_size() -> None:
     assert [*history_metrics(history_path(), described).values[REGRESSION].values()] == [5]
 
 
-def test_an_undetected_outage_is_zero_and_inflates_no_regression() -> None:
+def test_an_undetected_outage_counts_with_its_upper_bound_and_inflates_no_regression() -> None:
     described = night(1).of(ev.ClusterDescribed)[0]
     entries = nightly(identity_of(described), outage=[0.75] * 20 + [3.0] * 8)
     undetected = (replace(entries[0].run.samples[0], lo=0.0),)
@@ -300,6 +300,6 @@ def test_an_undetected_outage_is_zero_and_inflates_no_regression() -> None:
         history_path(), [replace(e, run=replace(e.run, samples=undetected)) for e in entries[:20]]
     )
     gauges = history_metrics(history_path(), described)
-    assert [*gauges.values["raftfleet_timing_seconds"].values()] == [0, 0]
+    assert [*gauges.values["raftfleet_timing_seconds"].values()] == [0.75, 0.75]
     (regression,) = make_history(history_path(), entries[20:]).regressions
     assert "4.0x slower since 2026-10-21 (3.0 s, was < 750 ms)" in regression.text

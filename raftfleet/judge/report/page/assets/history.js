@@ -4,9 +4,9 @@
   const data = JSON.parse(document.getElementById("data").textContent);
   const runs = data.runs.map(([started, cluster, drill, verdict, link]) =>
     ({ at: started * 1000, cluster, drill, verdict, link, points: [] }));
-  // A duration that may have been 0 is drawn there, with a bar to its upper bound.
+  // A duration is drawn at its upper bound, with a bar to its lower bound.
   const plots = data.plots.map(({ name, points, changes }) => ({
-    points: points.map(([run, lo, hi, limit, node]) => ({ run: runs[run], name, lo, hi, seconds: lo && (lo + hi) / 2, limit, node })),
+    points: points.map(([run, lo, hi, limit, node]) => ({ run: runs[run], name, lo, hi, seconds: hi, limit, node })),
     changes: changes.map(([at, status, size]) => ({ at: at * 1000, status, size })),
   }));
   for (const point of plots.flatMap((plot) => plot.points)) point.run.points.push(point);
