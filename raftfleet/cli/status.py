@@ -29,7 +29,8 @@ def command(shared: SharedOptions, groups: str) -> int:
 
     Each node is queried for its local state. Requests are never forwarded to the leader.
 
-    The exit code is 0 if all nodes are up and agree, 2 if not, and 4 if a host is unreachable.
+    The exit code is 0 if all nodes are up and agree, and report neither an alarm nor that failover is
+    disabled. Otherwise it is 2, or 4 if a host is unreachable.
     """
     with Session(shared.for_session("status", keep=False, read_only=True)) as session:
         status = look_at_cluster(session)

@@ -17,7 +17,7 @@ from raftfleet.cluster import (
 )
 from raftfleet.cluster.inspection.hidden_processes import HIDDEN_NODE
 from raftfleet.cluster.membership.unlisted import compare_membership
-from raftfleet.domain.cluster.agreement import stalled_replicas
+from raftfleet.domain.cluster.agreement import reported_problem, stalled_replicas
 from raftfleet.domain.cluster.cluster_state import ClusterState, ProcessState
 from raftfleet.domain.cluster.takeover import describe_arbitrators, failover_obstacles, no_failover
 from raftfleet.domain.diagnosis import Diagnosis, diagnoses_of
@@ -71,7 +71,8 @@ def look_at_cluster(session: Session) -> ClusterStatus:
         *_lock_and_residue(control),
         *advice_for_stuck_nodes(control, before),
     ]
-    code = ExitCode.PASSED if trouble is None else ExitCode.TASK_FAILED
+    is_healthy = trouble is None and not reported_problem(session.recorder.cluster_state)
+    code = ExitCode.PASSED if is_healthy else ExitCode.TASK_FAILED
     if silent:
         code = worst(error.exit_code for error in silent.values())
     is_seen = len(silent) < len(names) and len(down) < len(names)

@@ -207,7 +207,8 @@ def _checks(drill: SettingsReader, key: str, *sets: str) -> tuple[str, ...]:
 
 def _disables(drill: SettingsReader, listed: Collection[str]) -> tuple[str, ...]:
     names, mark = _checks(drill, "disables"), drill.at("disables")
-    allowed = [name for name in check_names() if name in STANDARD_CHECKS or protects_data(name)]
+    can_fail = {*STANDARD_CHECKS, "no-alarms"}  # an alarm that remains leaves the cluster unhealthy
+    allowed = [name for name in check_names() if name in can_fail or protects_data(name)]
     for name in names:
         if name in listed:
             raise SourceError(

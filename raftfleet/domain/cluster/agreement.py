@@ -25,6 +25,7 @@ __all__ = [
     "group_disagreements",
     "lag",
     "minority",
+    "reported_problem",
     "serves_without",
     "stalled_replicas",
     "unmarked",
@@ -61,6 +62,18 @@ def disagreement(
     texts = [problem.text for problem in problems]
     text = some_of(texts, 3 if cluster_state.dynamic else len(texts), "; ")
     return in_product_terms(cluster_state, text) if text else None
+
+
+def reported_problem(cluster_state: ClusterState, now: float | None = None) -> str:
+    """Return the first alarm, or reason against a failover, that a node reports, or ""."""
+    reported = (
+        f"{name} reports: {text}"
+        for group in cluster_state.fixed_groups
+        for name, status in cluster_state.views(group, now).items()
+        for text in (*(status.alarms or ()), status.no_failover)
+        if text
+    )
+    return next(reported, "")
 
 
 def disagreements(

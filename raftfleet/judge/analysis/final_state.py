@@ -5,7 +5,7 @@ import math
 from typing import Final
 
 from raftfleet.domain.claims import Claim, Evidence, Holds, Violated, decide
-from raftfleet.domain.cluster.agreement import disagreement
+from raftfleet.domain.cluster.agreement import disagreement, reported_problem
 from raftfleet.domain.cluster.cluster_state import ClusterState, ProcessState
 from raftfleet.domain.fault_names import describe_fault
 from raftfleet.journal import Journal
@@ -52,6 +52,7 @@ class FinalState(Record, frozen=True):
         damage: The lasting damage that the last drill found, such as a missing table.
         has_violation: Whether a check found a problem that the nodes' status does not show.
         delayed: The delayed replicas, whose status does not show whether they can catch up.
+        has_diverged: Whether the nodes disagreed throughout the wait after the drill's clean-up.
     """
 
     cluster: str
@@ -71,6 +72,7 @@ class FinalState(Record, frozen=True):
     damage: str = ""
     has_violation: bool = False
     delayed: tuple[str, ...] = ()
+    has_diverged: bool = False
 
     @property
     def condition(self) -> Condition:
@@ -131,10 +133,11 @@ def final_state(journal: Journal) -> FinalState:
         missing = f"a replica was still catching up ({lag})"
     # Recreating the test object removes the replicas that disagreed.
     since = max((event.t for event in (*drills, *journal.of(SetupReplaced))), default=math.inf)
-    for remained in journal.of(DisagreementRemained)[-1:]:
-        is_observed = not state.has_unlisted_leader and len(state.live(now)) == len(state.nodes)
-        if remained.t > since and is_observed:
-            problem = problem or remained.text
+    is_observed = not state.has_unlisted_leader and len(state.live(now)) == len(state.nodes)
+    remained = [
+        e.text for e in journal.of(DisagreementRemained)[-1:] if e.t > since and is_observed
+    ]
+    problem = problem or "".join(remained)
     names = [state.cluster.cluster] if state.cluster else []
     names += [request.cluster for request in journal.of(ev.DrillsRequested)]
     leaders = {*map(state.leaders(now).get, state.fixed_groups)}
@@ -151,6 +154,7 @@ def final_state(journal: Journal) -> FinalState:
         removed=state.removed,
         down=down,
         delayed=tuple(state.delayed_replicas()),
+        has_diverged=bool(remained),
         all_down=len(down) == len(state.nodes),
         argv=next((event.argv for event in journal.of(ev.RunStarted)), ()),
         leaves_down=any(drill.leaves == "down" for drill in drills),
@@ -170,13 +174,7 @@ def _health(state: ClusterState, now: float) -> tuple[str, str]:
         return "", "no node's status was read"
     if silent:  # the host of a stopped node can have restarted it since
         return "", f"no status from {', '.join(sorted([*down, *silent]))}"
-    reported = (
-        f"{name} reports: {text}"
-        for group in state.fixed_groups
-        for name, status in state.views(group, now).items()
-        for text in (*(status.alarms or ()), status.no_failover)
-        if text
-    )
+    reported = reported_problem(state, now)
     if state.has_unlisted_leader:
-        return next(reported, ""), "the leader is not in the inventory"
-    return disagreement(state, now=now, settles=math.inf) or next(reported, ""), ""
+        return reported, "the leader is not in the inventory"
+    return disagreement(state, now=now, settles=math.inf) or reported, ""

@@ -5,7 +5,8 @@ existed a few seconds before the end. Applied indices are not compared directly,
 while writes continue.
 
 The nodes are compared once more after the drill has deleted its test data, this time without an
-allowance for recent entries. A disagreement that remains then is a warning.
+allowance for recent entries. A disagreement that remains then is a warning if raftfleet could end it by
+recreating its test object. Otherwise it fails the last drill of a run.
 
 A later restart can hide a stalled replica. It is therefore also a violation if a node lags without
 applying an entry throughout a wait of a minute or more, and still does so when the drill stops it.

@@ -1,4 +1,7 @@
-"""`no-alarms` (warning): no node may raise an alarm, such as for an exhausted storage quota."""
+"""`no-alarms` (warning): no node may raise an alarm, such as for an exhausted storage quota.
+
+An alarm that is still active after the last drill of a run fails that drill.
+"""
 
 from collections.abc import Iterator
 

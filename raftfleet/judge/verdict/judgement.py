@@ -24,7 +24,7 @@ from raftfleet.journal.events import (
 )
 from raftfleet.judge.analysis.drill import DrillFacts, drills_of
 from raftfleet.judge.analysis.failover_timelines import timelines
-from raftfleet.judge.analysis.final_state import final_state
+from raftfleet.judge.analysis.final_state import FinalState, final_state
 from raftfleet.judge.analysis.outages import shortest_seen
 from raftfleet.judge.analysis.rejoins import rejoin_times
 from raftfleet.judge.analysis.roles import faulted_roles
@@ -47,6 +47,7 @@ from .coverage import coverage_gaps
 from .early_end import ended_early, without_gaps_of_early_end
 from .evidence import counted, emptied_notes, evidence_gaps
 from .explained_by_faults import explained_by_faults
+from .final_health import health_findings
 from .incomplete_runs import damage
 from .limits import judge_limits, limit_findings, misnamed_limits
 from .log_hints import log_hints
@@ -126,9 +127,10 @@ def _drills(run: Run) -> tuple[DrillJudgement, ...]:
     """Judge all drills of a run, in two processes if the journal is long."""
 
     def judged(part: range) -> tuple[DrillJudgement, ...]:
-        return tuple(map(_drill, drills_of(run, part.start, part.stop)))
+        windows = zip(drills_of(run, part.start, part.stop), part, strict=True)
+        return tuple(_drill(window, final if n == count - 1 else None) for window, n in windows)
 
-    count = len(run.journal.spans)
+    count, final = len(run.journal.spans), final_state(run.journal)
     first = count * 3 // 5  # the second process also has to replay the first part
     if len(run.journal.events) < _LONG or not first or not can_fork():
         return judged(range(count))
@@ -147,7 +149,8 @@ def _without_garbage_collection() -> Iterator[None]:
             gc.enable()
 
 
-def _drill(window: DrillFacts) -> DrillJudgement:
+def _drill(window: DrillFacts, final: FinalState | None) -> DrillJudgement:
+    """Judge one drill. ``final`` is the state after the run, if this is its last drill."""
     counts = counted(window)
     checked = run_checks(window, CHECKS.values())
     coverage = tuple(coverage_gaps(window))
@@ -173,6 +176,9 @@ def _drill(window: DrillFacts) -> DrillJudgement:
     measurements = measure(window)
     limits = tuple(judge_limits(window, measurements, findings))
     findings += tuple(limit_findings(limits, findings))
+    unhealthy = tuple(health_findings(window, final, findings)) if final else ()
+    for finding in unhealthy:  # it replaces the check's warnings about the same problem
+        findings = (_reworded(window, finding), *(f for f in findings if f.check != finding.check))
     violated = Verdict.of(findings) is Verdict.FAIL
     refusal = tuple(unformed_cluster(window)) or (
         () if violated else tuple(why_not_started(window))
@@ -211,7 +217,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         lost_contact=window.observation_gaps.lost_contact,
         enforced=enforced_checks(window),
         claims=(
-            *check_claims(window, checked, coverage),
+            *check_claims(window, (*checked, *unhealthy), coverage),
             *unread_data(window),
             *window.features.claims,
             *(limit.claim for limit in limits),

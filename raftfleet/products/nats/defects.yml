@@ -13,6 +13,12 @@ defects:
     checks: [writes-survive, stores-equal, converges]
     requires: [leader]
     faults: [raft_stop, raft_kill]
+  nats-2.9-counted-rejections:    # no upstream report is known; docs/products/nats.md describes it
+    symptom: if a stream has rejected conditional writes, a restarted server can count them, and stays ahead of the other replicas
+    versions: [{first: 2.9.10, last: 2.9.10}]
+    workaround: upgrade to a current release. It did not occur in 2.14.10
+    checks: [converges]
+    faults: [raft_kill]
   nats-server#5054:
     link: https://github.com/nats-io/nats-server/pull/5054
     symptom: while a key is updated continuously, a restarted server cannot apply the missed entries and drops its log

@@ -31,4 +31,4 @@ def test_the_claim_holds_only_if_the_product_reports_alarms(
     story = Story().running().drill("no-alarms").say("n1", alarms=alarms)
     (drill,) = judge(of_product(story, reports_alarms=reports)).drills
     assert [type(claim) for claim in drill.claims if claim.subject == "no-alarms"] == [outcome]
-    assert drill.verdict is Verdict.PASS
+    assert drill.verdict is (Verdict.FAIL if alarms else Verdict.PASS)
