@@ -251,7 +251,7 @@ rules:
     nodes: items | map(attribute='nodes') | flatten
     critical: true
     evidence: &quorum_evidence >-
-      losing {{ 'the host of ' ~ item.nodes | join(', ') if item.kind == 'host' and item.nodes | length > 1 else item.kind ~ ' ' ~ item.name }}
+      {% if on_one_host %}all nodes share one host, and {% endif %}losing {{ 'the host of ' ~ item.nodes | join(', ') if item.kind == 'host' and item.nodes | length > 1 else item.kind ~ ' ' ~ item.name }}
       would cost the cluster its quorum:
       {{ item.remaining }} of {{ voters | length }} voters would remain, {{ quorum }} needed
     consequence: &quorum_consequence >-
@@ -270,7 +270,7 @@ rules:
   quorum-in-one-zone:
     about: The loss of one zone would cost the cluster its quorum. Zones come from `raft_zone`, or from the product's own settings.
     kind: placement
-    applies: nodes | selectattr('declared_zone') | list or nodes | selectattr('zone') | list
+    applies: not on_one_host and (nodes | selectattr('declared_zone') | list or nodes | selectattr('zone') | list)
     out_of_scope:
       when: General.is_partly_set(nodes | selectattr('node', 'in', voters), 'declared_zone', 'zone')
       reason: some voters have no zone
@@ -635,8 +635,9 @@ rules:
       {% elif restart_policy == 'no unit or container' %}run the node in the foreground of a unit that has `Restart=on-failure`, with its present user, directory, environment and limits. Stop the process before you start the unit
       {% elif restart_policy == 'no supervisor' %}replace the init script with a unit that runs the node in the foreground and has `Restart=on-failure`. Stop the node with the script before you install the unit
       {% elif restart_policy is search('ExitStatus=') %}remove that value from `{{ restart_policy.split('=')[0] }}=`
+      {% elif restart_policy is match('--restart') %}give the container the restart policy `always` with the engine's `update --restart`, which does not stop it. With Podman 4, set it when you next create the container
       {% else %}change the restart policy of {{ service }} to always restart{% endif %}
-    fix_restarts: supervisor != 'systemd'
+    fix_restarts: supervisor != 'systemd' and restart_policy is not match('--restart')
 
   data-lost-at-stop:
     about: A stop of the node destroys a data directory, for example in a private /tmp, a runtime directory or a container that is removed.

@@ -18,6 +18,8 @@ def with_derived(facts: ClusterFacts) -> Facts:
         unknown["single_points"] = unknown["cluster_size"]
     elif all("machine" in node.values for node in facts.nodes.values()):
         values["single_points"] = _single_points(facts)
+    hosts = (point for point in values.get("single_points", ()) if point["kind"] == "host")
+    values["on_one_host"] = any(len(host["nodes"]) == len(facts.nodes) > 1 for host in hosts)
     values["non_voters"] = _non_voters(facts)
     values["unlisted_members"] = None
     if (unlisted := facts.unlisted) is not None:

@@ -259,6 +259,7 @@ CLUSTER_FACTS: Final = {
 
 DERIVED_FACTS: Final = {
     "single_points": "Each host or zone whose loss alone would cost the cluster its quorum, with `kind`, `name`, `nodes` and `remaining`.",
+    "on_one_host": "Whether the cluster has several nodes, and all share one host. A rule whose finding would only follow from that should not apply.",
     "non_voters": "The running nodes that are not voters. It is empty if a voter is missing from the inventory.",
     "unlisted_members": "The `names` of the members that are not in the inventory, with the texts `problem` and `advice`. It is none if no node reports the membership.",
     "broken_links": "Each address in `peer_addresses` that a node cannot use, with `name`, `purpose`, `problem`, `cause`, `culprit` (the node to correct), `unbound` (the target does not listen), and the nodes `source` and `target`. It is none if no address was tested.",

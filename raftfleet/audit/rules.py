@@ -34,6 +34,7 @@ GENERAL_RULES: Final = Path(__file__).with_name("all.yml")
 _RULE_NAME: Final = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)*")
 _DERIVED_FROM: Final = {
     "single_points": ("machine", "declared_zone", "zone"),
+    "on_one_host": ("machine",),
     "non_voters": ("running",),
     "separate_clusters": ("own_cluster",),
     "drift": ("shared_settings",),

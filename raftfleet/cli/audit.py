@@ -51,7 +51,7 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
 @click.option(
     "--strict",
     is_flag=True,
-    help="Exit with 6 if a cluster or a rule could not be checked, unless the rule is out of scope.",
+    help="Exit with 6 if any cluster or rule could not be checked, unless the rule is out of scope.",
 )
 @TEXTFILE_DIR
 @PUSH_GATEWAY
@@ -73,7 +73,7 @@ def command(
 
     The audit only reads, so it can run in production. It takes no lock, writes no key, signals no
     process and leaves no file on the hosts. Rules that need a missing privilege are listed as
-    unchecked. The output ends with a table of one line per finding. -v also lists the refused
+    unchecked. A long output has only the evidence of warnings. -v adds their fixes, the refused
     drills, the rules that passed, and those that do not apply. The last line says INCOMPLETE if a
     node could not be read, or if more than a tenth of the rules could not be checked.
 
@@ -83,7 +83,8 @@ def command(
 
     The exit code is 3 if there is a critical finding that has not been accepted. Otherwise it is 250
     if an error in raftfleet kept a rule from being checked, 4 if a node could not be reached or
-    denied access to its status, 6 with --strict if a rule is unchecked, and 0 in all other cases.
+    denied access to its status, and 6 if the audit is INCOMPLETE and `accepted_findings` has no entry
+    for `incomplete-audit`. With --strict, any unchecked rule causes 6.
     """
     files["json"] = _json_path(json_file, hosts)
     _check_options(shared, files, from_file_and_hosts=bool(stored and hosts))
@@ -110,8 +111,9 @@ def command(
         return ExitCode.DEFECT
     if any(audit.facts.errors for audit in audits):
         return ExitCode.UNREACHABLE
-    is_incomplete = notes or any(audit.unchecked_in_scope for audit in audits)
-    return ExitCode.INCONCLUSIVE if strict and is_incomplete else ExitCode.PASSED
+    has_gaps = notes or any(audit.unchecked_in_scope for audit in audits)
+    is_inconclusive = (strict and has_gaps) or any(audit.is_inconclusive for audit in audits)
+    return ExitCode.INCONCLUSIVE if is_inconclusive else ExitCode.PASSED
 
 
 def _json_path(name: str | None, hosts: Sequence[str]) -> Path | None:

@@ -14,6 +14,7 @@ from .state.replicas import ReplicaReadings
 from .state.user_data import DataState
 
 __all__ = [
+    "INCOMPLETE_AUDIT",
     "AcceptedFinding",
     "Audit",
     "AuditFinding",
@@ -31,6 +32,8 @@ __all__ = [
     "UnknownFact",
 ]
 
+INCOMPLETE_AUDIT: Final = "incomplete-audit"
+"""The name under which `accepted_findings` accepts unchecked rules."""
 _LISTED: Final = 5
 _SHORT_FIX: Final = 200
 _SUBSTANTIAL: Final = 0.1
@@ -341,9 +344,11 @@ class AuditFinding(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def observations(self) -> list[str]:
-        """The evidence as lines. A line names its nodes unless all nodes of the finding share it."""
+        """The evidence as lines. A line names its nodes once, unless all nodes of the finding share it."""
         lines = [
-            e.text if e.nodes in {(), self.nodes} else f"{', '.join(e.nodes)}: {e.text}"
+            e.text
+            if e.nodes in {(), self.nodes, (*e.text.split()[:1],)}
+            else f"{', '.join(e.nodes)}: {e.text}"
             for e in self.evidence
         ]
         shown = " ".join(lines)
@@ -455,6 +460,25 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
         return ""
 
     @property
+    def gaps_accepted(self) -> AcceptedFinding | None:
+        """The valid entry of `accepted_findings` that covers all unchecked rules, if any."""
+        today = dt.datetime.fromtimestamp(self.facts.collected, dt.UTC).date()
+        for entry in () if self.errors else self.facts.accepted:
+            is_covered = all(
+                gap.rule in (entry.items or [gap.rule])
+                and {*gap.nodes} <= {*(entry.nodes or gap.nodes)}
+                for gap in self.unchecked_in_scope
+            )
+            if entry.rule == INCOMPLETE_AUDIT and entry.expires >= today and is_covered:
+                return entry
+        return None
+
+    @property
+    def is_inconclusive(self) -> bool:
+        """Whether the audit is incomplete, and the user has not accepted that."""
+        return bool(self.why_incomplete) and not self.gaps_accepted
+
+    @property
     def tally(self) -> str:
         """The numbers of findings and rules, such as "1 critical, 2 warnings, 20 passed"."""
         counted = [finding for finding in self.findings if not finding.accepted]
@@ -467,4 +491,6 @@ class Audit(msgspec.Struct, frozen=True, kw_only=True):
             "not checked": len({entry.rule for entry in self.unchecked}),
         }
         text = ", ".join([*parts, *(f"{n} {label}" for label, n in optional.items() if n)])
-        return f"INCOMPLETE, because {why}: {text}" if (why := self.why_incomplete) else text
+        accepted = f" (accepted until {entry.expires})" if (entry := self.gaps_accepted) else ""
+        why = self.why_incomplete
+        return f"INCOMPLETE{accepted}, because {why}: {text}" if why else text

@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
-from raftfleet.domain.audit import AcceptedFinding
+from raftfleet.domain.audit import INCOMPLETE_AUDIT, AcceptedFinding
 from raftfleet.util.messages import warn_once
 lazy from raftfleet.audit import RuleSet
 lazy from raftfleet.errors import Mark
@@ -44,7 +44,8 @@ def accepted_findings(fleet: Fleet, rules: RuleSet) -> tuple[AcceptedFinding, ..
         accepted += parse_accepted_findings(table.accepted_findings, rules, table.mark)
     nodes = {*fleet.hosts, *(name for cluster in fleet.clusters for name in cluster.hosts)}
     for entry in accepted:
-        if entry.items and not (entry.rule in rules.rules and rules.rules[entry.rule].for_each):
+        has_items = entry.rule in rules.rules and rules.rules[entry.rule].for_each
+        if entry.items and not (has_items or entry.rule == INCOMPLETE_AUDIT):
             warn_once(
                 f"the `items` of the entry for {entry.rule} in `accepted_findings` match nothing, "
                 "because that rule concerns no objects. To narrow the entry, use `nodes`"
@@ -61,7 +62,7 @@ def parse_accepted_findings(
     entries: Any, rules: RuleSet, mark: Mark | None
 ) -> Iterator[AcceptedFinding]:
     """Parse the entries of `accepted_findings`, and raise `SourceError` if one is invalid."""
-    for entry in _FINDINGS.entries(entries, {"rule": rules.names}, mark):
+    for entry in _FINDINGS.entries(entries, {"rule": (*rules.names, INCOMPLETE_AUDIT)}, mark):
         yield AcceptedFinding(
             rule=str(entry["rule"]),
             reason=str(entry["reason"]),

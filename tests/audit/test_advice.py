@@ -77,7 +77,7 @@ def test_a_long_fix_is_printed_whole(
     audit = audited(tmp_path, long={"fix": "step " * 900 + "precaution"})
     (tmp_path / "stored.json").write_text(audit_json([audit]))
     monkeypatch.chdir(tmp_path)
-    run(["audit", "--from", "stored.json"])
+    run(["audit", "--from", "stored.json", "-v"])
     assert "precaution" in capsys.readouterr().out
     assert "step step" not in findings_of(audit)["long"].short_fix
 

@@ -229,7 +229,7 @@ def test_a_stored_audit_is_evaluated_again_with_the_current_rules(
     (tmp_path / "a.json").write_text(
         audit_json([audited(own_rules(tmp_path, when="false"), 1, 3, 3)])
     )
-    assert run(["audit", "--from", "a.json"]) == 0
+    assert run(["audit", "--from", "a.json"]) == 6  # it has the facts of only a few rules
     own_rules(tmp_path, when="copies < 2", critical=True)
     assert run(["audit", "--from", "a.json", "--junit", "a.xml"]) == 3
     assert "critical  mine (n1)" in capsys.readouterr().out

@@ -1,13 +1,15 @@
 """The output of an audit ends with a table of one line per finding."""
 
+import datetime as dt
 import io
 
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.domain.audit import Audit, Gap, Unchecked
+from raftfleet.cli import run
+from raftfleet.domain.audit import AcceptedFinding, Audit, Gap, Unchecked
 from raftfleet.domain.diagnosis import Diagnosis
-from raftfleet.judge.report.audit import show_audits
+from raftfleet.judge.report.audit import audit_junit, show_audits
 from raftfleet.judge.report.terminal import Terminal
 
 from .test_advice import audited
@@ -77,6 +79,40 @@ def test_the_last_line_says_incomplete_if_many_rules_are_unchecked(
     for audits in ([partial], [partial, other]):
         assert ("INCOMPLETE" in shown(*audits)[-1]) is is_incomplete
     assert " ".join(" ".join(shown(partial)).split()).count("psql: no socket") == 1
+
+
+@pytest.mark.parametrize(
+    ("entry", "code"),
+    [
+        ({"rule": "r1"}, 6),
+        ({}, 0),
+        ({"items": tuple(f"r{n}" for n in range(9))}, 0),
+        ({"items": ("r1",)}, 6),
+        ({"nodes": ("n1",)}, 6),
+        ({"expires": dt.date(2020, 1, 1)}, 6),
+    ],
+)
+def test_an_incomplete_audit_exits_with_0_only_if_all_its_gaps_are_accepted(
+    audit: Audit, monkeypatch: pytest.MonkeyPatch, entry: dict, code: int
+) -> None:
+    usual = {"rule": "incomplete-audit", "reason": "no sudo", "expires": dt.date(2099, 1, 1)}
+    facts = replace(audit.facts, accepted=(AcceptedFinding(**usual | entry),))
+    partial = replace(with_unchecked(audit, 9), findings=(), facts=facts)
+    monkeypatch.setattr("raftfleet.cli.audit._audits", lambda *_: ([partial], []))
+    assert (run(["audit", "db1"]), run(["audit", "db1", "--strict"])) == (code, 6)
+    assert ("<error" in audit_junit([partial])) is bool(code)
+    assert ("INCOMPLETE (accepted" in shown(partial)[-1]) is not bool(code)
+
+
+def test_a_long_output_has_each_critical_fix_once_and_the_evidence_of_warnings(
+    audit: Audit,
+) -> None:
+    findings = [replace(f, fix=f"repair-{f.rule} " + "slowly " * 150) for f in audit.findings]
+    audits = [replace(audit, findings=(*findings,))] * 2
+    brief, complete = (" ".join(shown(*audits, verbose=verbose)) for verbose in (False, True))
+    assert (brief.count("repair-major"), brief.count("repair-minor")) == (1, 0)
+    assert brief.count("minor (all 3): the setting is wrong") == 2
+    assert (complete.count("repair-major"), complete.count("repair-minor")) == (2, 2)
 
 
 def test_a_diagnosis_is_printed_once_for_all_nodes(audit: Audit) -> None:

@@ -64,13 +64,13 @@ def test_the_plan_names_every_script_that_an_audit_runs(hosts: Hosts) -> None:
         assert [name for name in commands if not re.search(f"  {name}: |`{name}`", plan)] == []
 
 
-def test_a_login_that_cannot_read_the_configuration_is_not_an_error(hosts: Hosts) -> None:
+def test_a_login_that_cannot_read_the_configuration_is_inconclusive(hosts: Hosts) -> None:
     for host in hosts:
         hosts.on(
             host, "useradd -m -p '*' auditor; cp -rL ~/.ssh ~auditor; chown -R auditor ~auditor"
         )
         hosts.on(host, "chmod 600 /etc/default/etcd")
-    result = audit(hosts, *hosts.addresses.values(), "-u", "auditor")
+    result = audit(hosts, *hosts.addresses.values(), "-u", "auditor", code=6)
     assert "not-started-at-boot" in findings_of(result)
     assert "quorum-on-one-host" in result.passed
     assert "root" in next(u.needs for u in result.unchecked if u.rule == "pending-changes")

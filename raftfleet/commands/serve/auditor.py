@@ -86,7 +86,7 @@ class Auditor:
         critical = ",".join(finding.rule for finding in audit.findings if finding.fails)
         unchecked = ",".join(dict.fromkeys(entry.rule for entry in audit.unchecked))
         fields = {"result": audit.tally, "critical": critical, "unchecked": unchecked}
-        log = _log.warning if critical or audit.errors else _log.info
+        log = _log.warning if critical or audit.errors or audit.is_inconclusive else _log.info
         log("audit ended", extra={name: text for name, text in fields.items() if text})
         return True
 

@@ -257,8 +257,9 @@ def _cluster_result(
     drills = tuple(drill_result(drill, plan, validation, evaluate) for drill in plan.drills)
     outcomes = {drill.outcome for drill in drills}
     problem = blocker(plan, validation.clusters) or _unusable_clients(drills)
-    if plan.audit and plan.audit.errors:
-        problem = problem or f"the audit is incomplete: {plan.audit.errors[0]}"
+    if (audit := plan.audit) and (audit.errors or audit.is_inconclusive):
+        why = audit.errors[0] if audit.errors else f"{audit.why_incomplete} (see `raftfleet audit`)"
+        problem = problem or f"the audit is incomplete: {why}"
     failed = any(drill.outcome is Outcome.FAILED and not drill.accepted for drill in drills)
     if failed or (plan.audit and plan.audit.fails):
         verdict = Verdict.FAIL

@@ -94,7 +94,7 @@ class Validator:
     def show_plan(
         self, terminal: Terminal, lines: JsonLines | None, publish: Callable[[object], None]
     ) -> bool:
-        """Print the plan, pass its JSON data to ``publish``, and return whether every drill can run."""
+        """Print the plan, pass its JSON data to ``publish``, and return whether it has no obstacle."""
         with closing(self._workers), signals_as_ctrl_c():
             plans = self._runner.survey(self._clusters, predict_refusals=True)
             audits = {plan.name: plan.audit for plan in plans if plan.audit}
@@ -115,7 +115,8 @@ class Validator:
             show_plan(terminal, plans, selection, schedule, verbose=self._options.verbose)
         else:
             lines.more("validation.planned", **planned)
-        return not any(blocker(p, plans) or any(d.refusal for d in p.drills) for p in plans)
+        is_blocked = any(blocker(p, plans) or any(d.refusal for d in p.drills) for p in plans)
+        return not (is_blocked or any(audit.is_inconclusive for audit in audits.values()))
 
     def validate(self, *, resume: bool) -> tuple[Path, Result]:
         """Run the selected drills on all clusters, and return the output directory and the result.

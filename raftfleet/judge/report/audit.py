@@ -6,9 +6,17 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from raftfleet.domain.suggested_entries import suggested_entry
 from raftfleet.util.redaction import one_line
 from raftfleet.util.suggestions import runnable
-lazy from raftfleet.domain.audit import Audit, AuditFinding, Gap, Unchecked
+lazy from raftfleet.domain.audit import (
+    INCOMPLETE_AUDIT,
+    Audit,
+    AuditFinding,
+    Gap,
+    Hazard,
+    Unchecked,
+)
 
 from .junit import Suite, suites_xml
 from .junit_cases import Case
@@ -36,6 +44,8 @@ _LABEL: Final = 10
 _LISTED: Final = 6
 _LISTED_DRILLS: Final = 3
 _NODES_WIDTH: Final = 26
+_SCREEN: Final = 3000
+"""The characters of details beyond which only critical findings are printed in full."""
 _EVIDENCE_WIDTH: Final = 24
 """The table of findings omits the evidence if fewer columns are left for it."""
 _SEE_RESTARTS: Final = 'Before you restart a node, read "restarts" below'
@@ -60,7 +70,11 @@ def _refusals(audit: Audit, *, lists_drills: bool = True) -> str:
         if lists_drills or len(drills) <= _LISTED_DRILLS:
             return f"These drills would be refused: {', '.join(drills)}"
         return f"{len(drills)} drills would be refused (-v lists them)"
-    actions = {event.action(f.nodes): None for f in audit.refusing for event in f.refuses}
+    nodes: dict[Hazard, set[str]] = {}
+    for finding in audit.refusing:
+        for event in finding.refuses:
+            nodes.setdefault(event, set()).update(finding.nodes)
+    actions = [event.action(sorted(names)) for event, names in nodes.items()]
     return f"Drills would be refused if they {', or '.join(actions)}" if actions else ""
 
 
@@ -109,24 +123,32 @@ def unchecked_line(audit: Audit) -> str:
     return one_line(f"not checked: {_listed(rules)} ({because})") if rules else ""
 
 
-def unchecked_lines(audit: Audit) -> list[str]:
-    """Return one line for each reason why rules could not be checked."""
+def unchecked_lines(audit: Audit, *, complete: bool = True) -> list[str]:
+    """Return one line for each reason why rules could not be checked.
+
+    Unless they are ``complete``, the reasons with the same remedy share a line, and it names few rules.
+    """
     by_reason: dict[tuple[str, Gap], list[Unchecked]] = {}
     for entry in audit.unchecked:
         by_reason.setdefault((entry.reason, entry.gap), []).append(entry)
-    return [*map(_unchecked_line, by_reason.values())]
+    lines: dict[object, list[Unchecked]] = {}
+    for reason, entries in by_reason.items():
+        needs = () if complete else frozenset(entry.needs for entry in entries) - {""}
+        lines.setdefault(needs or reason, []).extend(entries)
+    return [_unchecked_line(entries, complete=complete) for entries in lines.values()]
 
 
-def _unchecked_line(entries: Sequence[Unchecked]) -> str:
+def _unchecked_line(entries: Sequence[Unchecked], *, complete: bool) -> str:
     rules: dict[tuple[str, ...], dict[str, None]] = {}
     for entry in entries:
         rules.setdefault(entry.nodes, {})[entry.rule] = None
     places = (
-        ", ".join(names) + (f" on {_listed(nodes)}" if nodes else "")
+        (", ".join if complete else _listed)([*names]) + (f" on {_listed(nodes)}" if nodes else "")
         for nodes, names in rules.items()
     )
     needs = "; ".join(dict.fromkeys(entry.needs for entry in entries if entry.needs))
-    return f"{'; '.join(places)}: {replace(entries[0], needs=needs).explanation}"
+    reason = "; ".join(dict.fromkeys(entry.reason for entry in entries))
+    return f"{'; '.join(places)}: {replace(entries[0], needs=needs, reason=reason).explanation}"
 
 
 def _show_row(terminal: Terminal, label: str, text: str, indent: int, style: str = "") -> None:
@@ -162,25 +184,28 @@ def show_audits(
 ) -> None:
     """Print the findings of all clusters in detail, and end with a summary of each cluster.
 
-    With ``verbose``, also list the other rules and the refused drills. ``omitted`` describes the
-    clusters that were not audited. If an audit is incomplete, the last line says so.
+    With ``verbose``, shorten nothing, and also list the other rules and the refused drills.
+    ``omitted`` describes the clusters that were not audited. If an audit is incomplete, the last
+    line says so.
     """
+    size = sum(len(text) for a in audits for f in a.findings for _, text in f.details)
+    is_brief = not verbose and size > _SCREEN
+    fixes: set[tuple[str, str]] = set()
     for number, audit in enumerate(audits):
         if number:
             terminal.line()
-        _show_details(terminal, audit, verbose=verbose)
+        brief = [f for f in audit.findings if not f.fails or (f.rule, f.fix) in fixes]
+        _show_details(terminal, audit, brief if is_brief else (), verbose=verbose)
+        fixes |= {(finding.rule, finding.fix) for finding in audit.findings if finding.fails}
+    if is_brief and not all(finding.fails for audit in audits for finding in audit.findings):
+        terminal.line("-v shows the effect and the fix of each warning", "dim")
     for audit in audits:
         if audit.findings or audits[1:]:
             terminal.line()
         if audits[1:]:
             terminal.line(f"summary of {audit.facts.cluster}", "bold")
-        _show_table(terminal, audit)
-        if not audit.why_incomplete:
-            _show_row(terminal, "result", _result(audit, lists_drills=verbose), 0, "bold")
-            continue
-        if refusals := _refusals(audit, lists_drills=verbose):
-            _show_row(terminal, "drills", refusals, 0, "bold")
-        _show_incomplete(terminal, audit.tally)
+        _show_table(terminal, audit, [f for f in audit.findings if f.fails or not is_brief])
+        _show_result(terminal, audit, verbose=verbose)
     for text in omitted:
         terminal.line(f"not audited: {runnable(text, sys.argv)}", "yellow")
     incomplete = [audit.facts.cluster for audit in audits if audit.why_incomplete]
@@ -189,22 +214,35 @@ def show_audits(
         _show_incomplete(terminal, f"INCOMPLETE for {_listed(incomplete)}")
 
 
+def _show_result(terminal: Terminal, audit: Audit, *, verbose: bool) -> None:
+    if not audit.why_incomplete:
+        _show_row(terminal, "result", _result(audit, lists_drills=verbose), 0, "bold")
+        return
+    if refusals := _refusals(audit, lists_drills=verbose):
+        _show_row(terminal, "drills", refusals, 0, "bold")
+    if audit.is_inconclusive and not audit.errors:
+        entry = suggested_entry(audit.facts.collected, rule=INCOMPLETE_AUDIT)
+        advice = f"provide what the unchecked rules need, or add to `accepted_findings`: {entry}"
+        _show_row(terminal, "next", advice, 0, "bold")
+    _show_incomplete(terminal, audit.tally)
+
+
 def _show_incomplete(terminal: Terminal, text: str) -> None:
     """Print a result without wrapping it, so that `tail -1` shows all of it."""
     terminal.parts(("result".ljust(_LABEL), "bold"), (one_line(text), "yellow"))
 
 
-def _show_table(terminal: Terminal, audit: Audit) -> None:
+def _show_table(terminal: Terminal, audit: Audit, findings: Sequence[AuditFinding]) -> None:
     """Print one line for each finding, with as much of its evidence as fits the terminal."""
-    if not audit.findings:
+    if not findings:
         return
-    rows = [[f.rule, _label(f), _affected(f, len(audit.facts.nodes))] for f in audit.findings]
+    rows = [[f.rule, _label(f), _affected(f, len(audit.facts.nodes))] for f in findings]
     rows.insert(0, ["finding", "severity", "nodes"])
     room = min(terminal.width, _WIDEST) - max(map(cells, aligned(rows))) - len("  ")
     if room >= _EVIDENCE_WIDTH:
-        evidence = ["evidence", *(one_line(f.observations[0]) for f in audit.findings)]
+        evidence = ["evidence", *(one_line(f.observations[0]) for f in findings)]
         rows = [[*row, shortened(text, room)] for row, text in zip(rows, evidence, strict=True)]
-    for line, style in zip(aligned(rows), ["dim", *map(_style, audit.findings)], strict=True):
+    for line, style in zip(aligned(rows), ["dim", *map(_style, findings)], strict=True):
         terminal.line(line, style)
 
 
@@ -216,7 +254,10 @@ def _affected(finding: AuditFinding, nodes: int) -> str:
     return names if cells(names) <= _NODES_WIDTH else f"{count} of {nodes}"
 
 
-def _show_details(terminal: Terminal, audit: Audit, *, verbose: bool) -> None:
+def _show_details(
+    terminal: Terminal, audit: Audit, brief: Sequence[AuditFinding], *, verbose: bool
+) -> None:
+    """Print the findings of a cluster. Those in ``brief`` get only their evidence and cautions."""
     facts = audit.facts
     nodes = f"{len(facts.nodes)} node{'s' * (len(facts.nodes) != 1)}"
     terminal.line(f"cluster {facts.cluster}: {facts.product}, {nodes}", "bold")
@@ -225,10 +266,15 @@ def _show_details(terminal: Terminal, audit: Audit, *, verbose: bool) -> None:
     for label, text in audit.observed.items():
         _show_row(terminal, label, text, 0)
     for finding in audit.findings:
-        show_finding(terminal, finding)
-    show_restart_advice(terminal, audit.findings)
-    for line in unchecked_lines(audit):
-        _show_row(terminal, "unchecked", line, 0, "yellow")
+        if finding in brief:
+            texts = (text for label, text in finding.details if label in {"evidence", "caution"})
+            text = f"{finding.rule} ({_affected(finding, len(facts.nodes))}): {'; '.join(texts)}"
+            _show_row(terminal, _label(finding), text, 0, _style(finding))
+        else:
+            show_finding(terminal, finding)
+    show_restart_advice(terminal, (finding for finding in audit.findings if finding not in brief))
+    for line in unchecked_lines(audit, complete=verbose):
+        _show_row(terminal, "unchecked", line, 0, "dim")
     if verbose and audit.passed:
         _show_row(terminal, "passed", ", ".join(audit.passed), 0, "green")
     if verbose and audit.not_applicable:
@@ -285,5 +331,7 @@ def audit_junit(audits: Sequence[Audit]) -> str:
         where = f"raftfleet.audit.{facts.cluster}"
         cases += [Case("reachable", where, 0.0, "error", text, text) for text in facts.errors]
         cases[:0] = [Case("login", where, 0.0, "error", text, text) for text in facts.denials]
+        if audit.is_inconclusive and not (facts.errors or facts.denials):
+            cases.append(Case(INCOMPLETE_AUDIT, where, 0.0, "error", audit.tally, audit.tally))
         suites.append(Suite(f"{facts.cluster} ({facts.product})", 0.0, facts.collected, 0.0, cases))
     return suites_xml(suites, (), ())

@@ -354,7 +354,7 @@ rules:
     kind: placement
     # `quorum-in-one-zone` covers declared zones with equal weights.
     applies: >-
-      nodes | groupby('site') | length > 1
+      not on_one_host and nodes | groupby('site') | length > 1
       and (nodes | rejectattr('weight', 'eq', 1) | list or not nodes | selectattr('declared_zone') | list)
     when: 2 * nodes | selectattr('site', 'equalto', site) | sum(attribute='weight') >= total_weight
     critical: true

@@ -173,7 +173,7 @@ rules:
   topic-in-one-zone:
     about: The loss of one zone would leave a partition with fewer replicas than `min.insync.replicas`. Zones come from `raft_zone` or `broker.rack`.
     kind: placement
-    applies: topics_in_one_zone or nodes | selectattr('declared_zone') | list or nodes | selectattr('zone') | list
+    applies: not on_one_host and (topics_in_one_zone or nodes | selectattr('declared_zone') | list or nodes | selectattr('zone') | list)
     for_each: topics_in_one_zone
     critical: true
     evidence: >-
@@ -239,7 +239,7 @@ rules:
   broker-without-rack:
     about: Only some of the brokers have a `broker.rack`.
     kind: placement
-    applies: broker
+    applies: broker and not on_one_host
     when: not zone and nodes | selectattr('broker') | selectattr('zone') | list
     evidence: broker.rack is not set, but other brokers have one
     consequence: Kafka cannot spread the replicas of new partitions over the racks reliably

@@ -235,7 +235,7 @@ rules:
   stream-in-one-zone:
     about: One zone holds at least half of a stream's replicas. Zones come from `raft_zone`, or from a server tag `az:`, `zone:` or `rack:`.
     kind: placement
-    applies: declared_zone or zone
+    applies: not on_one_host and (declared_zone or zone)
     for_each: streams | selectattr('replicas', 'gt', 2)
     when: >-
       2 * Nats.replicas_in_zone(nodes | selectattr('server_name', 'in', item.servers), {'declared_zone': declared_zone, 'zone': zone})

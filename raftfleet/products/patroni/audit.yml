@@ -614,7 +614,7 @@ rules:
   no-watchdog:
     about: Patroni has no watchdog device, so nothing stops a primary whose Patroni has died or hangs.
     kind: setting
-    applies: supervisor not in ['container', 'pod'] and cluster_size > 1
+    applies: supervisor not in ['container', 'pod'] and cluster_size > 1 and not on_one_host    # a reset would end all nodes
     when: not (watchdog_device and watchdog_device.writable)
     evidence: >-
       {{ 'watchdog.mode is off' if not watchdog_device
@@ -657,7 +657,7 @@ rules:
   single-dcs-endpoint:
     about: Patroni's configuration names only one member of etcd or ZooKeeper, on another host.
     kind: placement
-    applies: dcs_endpoints
+    applies: dcs_endpoints and not on_one_host
     when: dcs_endpoints | length == 1 and dcs_endpoints[0] | regex_replace(':\d+$', '') not in [address, 'localhost', '127.0.0.1', '[::1]']
     evidence: "{{ dcs_kind }} has the single endpoint {{ dcs_endpoints[0] }}"
     consequence: >-

@@ -459,7 +459,7 @@ rules:
       The loss of one host or zone would leave fewer Sentinels than a failover needs: their `quorum`, and a majority of all Sentinels
       that they have ever seen. That is critical if the master is lost with them.
     kind: placement
-    applies: not state.no_failover
+    applies: not (state.no_failover or on_one_host)
     when: sentinel.up - (Redis.most_hosts(nodes | selectattr('has_sentinel'), 'failure_domain', 'machine') or 1) < sentinels_needed
     critical: >-
       sentinel.up - Redis.most_hosts(nodes | selectattr('has_sentinel'), 'failure_domain', 'machine',
@@ -703,7 +703,7 @@ rules:
     when: sentinel.master is match('127[.]|::1$|localhost$') and address is not match('127[.]|::1$|localhost$')
     critical: nodes | map(attribute='machine') | unique | length > 1 and 2 * affected | length > cluster_size
     evidence: the Sentinel monitors {{ redis_sentinel_name }} at {{ sentinel.master }}
-    consequence: clients on other hosts are directed to themselves, and the Sentinels cannot agree that the master is down
+    consequence: clients on other hosts are directed to themselves{{ '' if on_one_host else ', and the Sentinels cannot agree that the master is down' }}
     fix: >-
       while the master is up, stop one Sentinel at a time, write the current master's network address to its `sentinel monitor` line,
       and start it. Wait until `SENTINEL REPLICAS {{ redis_sentinel_name }}` lists the replicas. Never give a replica's address,

@@ -31,6 +31,7 @@ ACCEPTED = replace(
     CRITICAL,
     accepted=AcceptedFinding(rule="missing-file", reason="OPS 12", expires=dt.date(2099, 1, 1)),
 )
+GAPS = replace(ACCEPTED.accepted, rule="incomplete-audit")
 UNCHECKED = Unchecked(rule="missing-file", nodes=("n1",), reason="denied", needs="root")
 
 
@@ -58,10 +59,12 @@ def plant(project: Project, audit: Audit) -> None:
         (audit_with(CRITICAL), 3, {"failure"}, "restore the key"),
         (audit_with(WARNING), 0, set(), "restore the key"),
         (audit_with(ACCEPTED), 0, set(), "OPS 12"),
-        (audit_with(UNCHECKED), 0, set(), "needs root"),
+        (replace(audit_with(UNCHECKED), passed=(*"abcdefghij",)), 0, set(), "needs root"),
+        (audit_with(UNCHECKED), 6, {"error"}, "needs root"),
+        (audit_with(UNCHECKED, accepted=(GAPS,)), 0, set(), "needs root"),
         (audit_with(errors=("n2 timed out",)), 6, {"error"}, "n2 timed out"),
     ],
-    ids=["critical", "warning", "accepted", "unchecked", "incomplete"],
+    ids=["critical", "warning", "accepted", "unchecked", "incomplete", "gaps-accepted", "errors"],
 )
 def test_every_report_has_the_audit_and_only_a_critical_finding_fails(
     project: Project, audit: Audit, code: int, junit: set[str], shown: str

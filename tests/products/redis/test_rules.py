@@ -260,14 +260,15 @@ def test_the_quorum_of_sentinels(response: str, zones: str, hosts: str, expected
     assert severity("sentinel-quorum", *nodes) == expected
 
 
-@pytest.mark.parametrize(("machines", "fix"), [("aa", "at least three"), ("ab", "not discovered")])
+@pytest.mark.parametrize(("machines", "fix"), [("aa", ""), ("ab", "not discovered")])
 def test_servers_on_one_host_can_share_a_sentinel(machines: str, fix: str) -> None:
     alone = view(others="", quorum=1)
     nodes = [
         server(n, sentinel_words=alone, has_sentinel="1", machine=machine)
         for n, machine in enumerate(machines, 1)
     ]
-    assert fix in finding_on("sentinel-quorum", *nodes).fix
+    finding = finding_on("sentinel-quorum", *nodes)
+    assert fix in finding.fix if fix else finding is None  # `quorum-on-one-host` reports that
 
 
 def test_replicas_that_would_not_be_promoted() -> None:

@@ -22,7 +22,6 @@ etcd:
     warning: 10.77.248.12
     evidence:
     - etcd has --restart=no
-    fix_restarts: true
   data-in-container:
     warning: 10.77.248.11, 10.77.248.13
     evidence:
