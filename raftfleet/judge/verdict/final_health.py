@@ -24,7 +24,8 @@ def health_findings(
 
     A problem that only the last status shows can be brief, so it makes the drill inconclusive.
     """
-    if not isinstance(final.health, Violated) or Verdict.of(findings) is not Verdict.PASS:
+    would_pass = Verdict.of(findings) is Verdict.PASS and not window.cut
+    if not (would_pass and isinstance(final.health, Violated)):
         return
     problem, state = final.health.problem, window.after
     statuses = (s for group in state.fixed_groups for s in state.views(group).values())
