@@ -100,7 +100,7 @@ class CoordinatorWatch(Participant):
             self._control.recorder.record(
                 ev.CoordinatorLogRead(
                     member=name,
-                    path=next((log.path for log in (*read, *unread)), ""),
+                    path=read[0].path if read else "",
                     lines=tuple(notable),
                     problem=unread[0].reason if unread and not read else "",
                 )
