@@ -61,7 +61,7 @@ LIMITS: Final = {
     "max_outage": ("derived from the timeouts", "The maximum time without an acknowledged write (RTO). It must be at least 0.25 s."),
     "max_exit": ("the product's limit", "The maximum time that each node takes to exit after a request to shut down, such as `2s` or `50ms`."),
     "max_latency": ("", "The maximum p99 latency of writes during and after each fault, such as `200ms`."),
-    "max_data_loss": ("what the configuration allows", "The maximum period whose acknowledged writes a failover or a power failure loses (RPO), such as `2s`, or the most writes that a drill loses, such as `10 writes`. `0` allows no loss."),
+    "max_data_loss": ("the bound in the product's configuration, or else 1 s", "The maximum period whose acknowledged writes a failover or a power failure loses (RPO), such as `2s`, or the most writes that a drill loses, such as `10 writes`. `0` allows no loss."),
     "max_time_to_redundancy": ("", "The maximum time from a crash or reboot until every node is back by itself and has caught up."),
     "max_time_to_detection": ("", "The maximum time from a fault until each alert of `raft_alerts` fires."),
     "accepted_findings": ("", "Known findings that do not fail an audit, as a list of `{rule, reason, expires}` with optional `nodes` and `items`. See docs/guides/audit.md."),

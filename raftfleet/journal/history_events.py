@@ -8,7 +8,7 @@ from msgspec import field
 from raftfleet.domain.audit import AuditFinding
 from raftfleet.domain.state.definitions import StartPassword
 from raftfleet.domain.state.deletions import DeletionEvidence, EvictionCounters
-from raftfleet.domain.state.user_data import Activity, DataState
+from raftfleet.domain.state.user_data import Activity, DataState, Usage
 
 from .events import Event
 
@@ -44,6 +44,7 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
     Attributes:
         state: The nodes' configuration and the drill's variables, as a `analysis.settings_state.State`.
         activity: The objects that shrank or disappeared while this state was read repeatedly.
+        usage: The objects that are in use. It is None in a first state, and until release 1.6.0.
         down: The nodes that ran before the drill, and have no process now.
         rejecting: The last error of each node that served writes before the drill, and still
             rejected them when the wait for it ended.
@@ -66,6 +67,7 @@ class StateRecorded(Event, frozen=True, kw_only=True, tag="history.state"):
     moment: Moment = Moment.BEFORE
     data: DataState = DataState()
     activity: tuple[Activity, ...] = ()
+    usage: Usage | None = None
     down: tuple[str, ...] = ()
     rejecting: dict[str, str] = field(default_factory=dict)
     absent: tuple[str, ...] = ()

@@ -57,7 +57,10 @@ def wait_until(condition: Callable[[], bool]) -> None:
 
 @pytest.mark.parametrize("drill", ["zone-loss", *soak_only("zone-partition")])
 def test_redis_survives_the_loss_of_its_leaders_zone(zoned: Fleet, drill: str) -> None:
-    output = zoned.run("drill", drill, *inventories(zoned))
+    limit = ["--max-data-loss=5m"] * (
+        drill == "zone-partition"
+    )  # of two servers, neither is fenced
+    output = zoned.run("drill", drill, *inventories(zoned), *limit)
     assert output.code == 0, output.text
     (fault,) = read_journal(zoned.runs / "latest").of(FaultAcrossClusters)
     (server,), (sentinel,) = fault.nodes["raft"], fault.nodes["store"]

@@ -43,6 +43,7 @@ BEGINNINGS = {
     LossKind.UNKNOWN: "not known",
     LossKind.UNTESTED: "not tested",
     LossKind.DELETED: "user data was deleted by a client",
+    LossKind.DECREASED: "user data has decreased",
     LossKind.NONE: "none of",
 }
 

@@ -15,7 +15,7 @@ from raftfleet.util.record import Record
 from .data_activity import explained_drop, is_named_temporary, level, name_pattern
 from .data_counts import Counts, durable_counts, evicts_earlier, unevicted_counts, why_not_compared
 from .data_rotation import oldest_by_date, rotated_out
-from .user_data import TOTAL, Activity, DataObject, DataState, plural, with_totals
+from .user_data import TOTAL, Activity, DataObject, DataState, Usage, plural, with_totals
 lazy from .deletions import Key
 
 __all__ = [
@@ -36,7 +36,7 @@ OBJECTS: Final = "your objects"
 _COUNTS: Final = "item counts"
 _NAMED: Final = 5
 _FEW: Final = 10
-"""An application can delete fewer items than this at any time."""
+"""An application that writes at all can delete fewer items than this at any time."""
 _LOWER_LIMIT: Final = (
     ", because the leader now evicts under a memory limit that did not apply before"
 )
@@ -64,6 +64,7 @@ class DataChange(Record, frozen=True):
         key: The object of an apparent loss.
         by_client: Whether the evidence shows that a client has deleted it.
         doubt: Why the evidence does not show that, if any was collected.
+        is_tolerated: Whether it is a counted decrease that was declared, or is within a threshold.
         advice: What to do about a changed password. A harmless change with advice is a warning.
     """
 
@@ -75,6 +76,7 @@ class DataChange(Record, frozen=True):
     by_client: bool = False
     doubt: str = ""
     advice: str = ""
+    is_tolerated: bool = False
 
 
 class Circumstances(Record, frozen=True, kw_only=True):
@@ -84,6 +86,7 @@ class Circumstances(Record, frozen=True, kw_only=True):
         elapsed: The seconds between the states.
         earlier: The application's deletions just after the first state.
         later: Its deletions just before the second state.
+        usage: The objects that are in use. Without it, any object can be.
         expected: Patterns for the names of the objects whose loss the user has declared.
         accepted: Further patterns, which do not excuse a loss of replicas.
         absent: The nodes that have left the cluster on purpose.
@@ -96,6 +99,7 @@ class Circumstances(Record, frozen=True, kw_only=True):
     elapsed: float = 0.0
     earlier: Sequence[Activity] = ()
     later: Sequence[Activity] = ()
+    usage: Usage | None = None
     expected: Sequence[str] = ()
     accepted: Sequence[str] = ()
     absent: Collection[str] = ()
@@ -170,8 +174,10 @@ class _Comparison:
         for key, old in self._old.items():
             is_rotated = key in self._rotated and key not in self._new
             had = old.count if old.durable is None and is_rotated else old.durable
-            if old.parent and had:
-                drop = had - (self._new[key].durable or 0 if key in self._new else 0)
+            if parent := self._by_name.get(old.parent):
+                # A child can be an item of its parent, as a znode is.
+                remaining = (self._new[key].durable or 0) if key in self._new else 0
+                drop = (had or 0) - remaining + (key not in self._new and parent.kind == old.kind)
                 self._dropped_below[old.parent, old.unit] += max(drop, 0)
         self._contents = {
             key: change
@@ -278,14 +284,16 @@ class _Comparison:
         patterns += self._given.accepted if change.effect is Effect.LOST else ()
         inside = old.name.rstrip("/") + "/"
         parts = [p for p in patterns if p.startswith(inside) and old.key in self._new]
+        is_loss = change.effect is Effect.LOST
         if f"{inside}*" in parts or any(matches(name, p) for name in names for p in patterns):
-            return DataChange(Effect.CHANGED, f"{change.text}, as expected")
-        if change.effect is not Effect.LOST:
+            return DataChange(Effect.CHANGED, f"{change.text}, as expected", is_tolerated=is_loss)
+        if not is_loss:
             return change
         change = attributed(change, old.key, self._given)
         if not change.by_client and (part := self._unmeasured_part(old, parts)):
             reason = f"the declared loss of {part} cannot be measured separately"
-            return not_compared(old.label, f"{change.text}: {reason}", reason)
+            gap = not_compared(old.label, f"{change.text}: {reason}", reason)
+            return replace(gap, is_tolerated=True)
         return change
 
     def _unmeasured_part(self, old: DataObject, parts: Sequence[str]) -> str:
@@ -365,13 +373,13 @@ class _Comparison:
         if counts is None and self._given.strict:
             counts = unevicted_counts(old, new)
         drop = counts.before - counts.after if counts else level(old) - level(new)
-        is_explained = (
-            old.temporary or is_named_temporary(old.name) or 0 < drop <= self._explained[old.key]
-        )
+        is_temporary = old.temporary or is_named_temporary(old.name)
+        is_explained = is_temporary or 0 < drop <= self._explained[old.key]
         loss = Effect.CHANGED if is_explained else Effect.LOST
+        own_drop = drop - self._dropped_below[old.name, old.unit] if counts else 0
         if old.identity and new.identity and old.identity != new.identity:
             return DataChange(loss, f"{old.label} was deleted and created again")
-        if counts and self._has_shrunk(old, new, counts):
+        if counts and not is_explained and self._is_loss(old, new, counts, own_drop):
             cause = _LOWER_LIMIT if evicts_earlier(old, new) else ""
             return DataChange(loss, _durable_resized(old, new, counts) + cause)
         if self._was_flushed(old, new):
@@ -387,22 +395,18 @@ class _Comparison:
         if new.position is not None and new.position < (old.position or 0):
             text = f"{old.label} went back from position {old.position} to {new.position}"
             return DataChange(Effect.CHANGED if self._given.restored else loss, text)
-        is_counted = old.epoch == new.epoch or not old.is_estimated
-        if is_counted and old.count is not None and new.count not in {None, old.count}:
-            text = f"{old.label} had {_items(old)}, and now has {_number(new, new.count or 0)}"
-            return DataChange(Effect.CHANGED, text)
-        if counts and drop and not counts.are_bounds:
-            return DataChange(Effect.CHANGED, _durable_resized(old, new, counts))
-        if old.size and new.size and new.size < old.size and why_not_compared(old, new):
-            text = f"{old.label} has shrunk from {old.size:,} to {new.size:,} bytes"
-            return DataChange(Effect.CHANGED, text)
-        return None
+        if counts and own_drop > 0 and not is_temporary:
+            return DataChange(Effect.CHANGED, _durable_resized(old, new, counts), is_tolerated=True)
+        return _harmless_change(old, new, counts)
 
-    def _has_shrunk(self, old: DataObject, new: DataObject, counts: Counts) -> bool:
-        """Return whether an object has lost a substantial part, beyond the losses of its children."""
-        drop = counts.before - counts.after - self._dropped_below[old.name, old.unit]
+    def _is_loss(self, old: DataObject, new: DataObject, counts: Counts, drop: int) -> bool:
+        """Return whether neither an application nor an estimate explains ``drop`` missing items."""
         if self._given.strict and drop == counts.before > 0:
             return True
+        is_exact = not (old.is_estimated or new.is_estimated or counts.are_bounds)
+        usage = self._given.usage
+        if is_exact and usage and old.key not in usage.written and old.kind != TOTAL:
+            return drop >= (1 if usage.is_complete else _FEW)
         is_static = self._given.strict and not (self._given.restored or self._explained[old.key])
         share = 0.75 if old.sampled else 0.25 if is_static else 0.5
         if evicts_earlier(old, new):
@@ -428,6 +432,19 @@ class _Comparison:
         if (new.in_sync or 0) < needed:
             return f"{old.label} has {new.in_sync or 0} of its {old.in_sync} replicas in sync"
         return ""
+
+
+def _harmless_change(old: DataObject, new: DataObject, counts: Counts | None) -> DataChange | None:
+    is_counted = old.epoch == new.epoch or not old.is_estimated
+    if is_counted and old.count is not None and new.count not in {None, old.count}:
+        text = f"{old.label} had {_items(old)}, and now has {_number(new, new.count or 0)}"
+        return DataChange(Effect.CHANGED, text)
+    if counts and counts.before != counts.after and not counts.are_bounds:
+        return DataChange(Effect.CHANGED, _durable_resized(old, new, counts))
+    if old.size and new.size and new.size < old.size and why_not_compared(old, new):
+        text = f"{old.label} has shrunk from {old.size:,} to {new.size:,} bytes"
+        return DataChange(Effect.CHANGED, text)
+    return None
 
 
 def _has_kept_long_lived_items(old: DataObject, new: DataObject) -> bool:

@@ -15,6 +15,7 @@ __all__ = [
     "DataObject",
     "DataState",
     "Eviction",
+    "Usage",
     "compacted",
     "plural",
     "with_totals",
@@ -152,6 +153,18 @@ class Activity(msgspec.Struct, frozen=True, array_like=True):
     def key(self) -> tuple[str, str]:
         """Identifies the object in its cluster."""
         return self.kind, self.name
+
+
+class Usage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The evidence about which objects an application writes to.
+
+    Attributes:
+        written: The objects that it was seen to write to. A state lists only those that have shrunk.
+        is_complete: Whether the product's counters show that it wrote to no other object.
+    """
+
+    written: frozenset[tuple[str, str]] = frozenset()
+    is_complete: bool = False
 
 
 def compacted(encoded: bytes) -> bytes:

@@ -14,4 +14,5 @@ FEATURE = Feature(
             "The clients that are known not to survive a failover. Each entry has `client` (an address, a network or an inventory name), `reason` and `expires`.",
         ),
     },
+    requires=("endpoints",),
 )

@@ -74,6 +74,7 @@ class Application:
         """Wait for writes while a node or a proxy is down, and return the objects that have none.
 
         An application that writes nothing can be in a backoff, so it gets the recovery timeout once.
+        It does not while a deposed node accepts writes, because each further second loses data.
         """
         if not ((counter := self._counter) and self.paces):
             return ()
@@ -83,11 +84,16 @@ class Application:
             counts, paces = counter.counts(began), self.paces if is_unavailable() else ()
             return [pace.name for pace in paces if not counts.written(pace.name)[1:]]
 
+        def is_losing() -> bool:
+            since = self._clock.monotonic() - BASELINE
+            recent = counter.counts(since).by_node[part]
+            return since > began + _PATIENCE and any(r.is_deposed and r.counts for r in recent)
+
         timeout = _PATIENCE if self._missed else self._timeout
         with self._recorder.waiting(
             f"the application to write without {part}", timeout + _PATIENCE
         ):
-            self._wait(lambda: len(silent()) < len(self.paces), timeout)
+            self._wait(lambda: len(silent()) < len(self.paces) or is_losing(), timeout)
             self._wait(lambda: not silent(), _PATIENCE * (len(silent()) < len(self.paces)))
         return tuple(silent())
 

@@ -3,7 +3,7 @@
 import math
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Final
 
 from msgspec.structs import asdict
@@ -14,10 +14,10 @@ from raftfleet.judge.analysis.client_hosts import hosts_down
 from raftfleet.judge.analysis.client_outages import Attempt, ClientOutage, PeriodicClient
 from raftfleet.judge.analysis.loss_origins import LossOrigin, loss_origins
 from raftfleet.judge.analysis.spans import TimeSpan, joined, longest_of, total, within
+from raftfleet.judge.analysis.takeovers import Takeover, takeovers
 from raftfleet.util.record import Record
 lazy from raftfleet.judge.analysis.allowed_losses import AllowedLosses
 lazy from raftfleet.judge.analysis.drill import DrillFacts
-lazy from raftfleet.judge.analysis.takeovers import Takeover
 lazy from raftfleet.judge.analysis.window import Window
 
 from . import events as ev
@@ -42,6 +42,7 @@ _LAG: Final = 2.5
 _LATE: Final = 0.1
 """A write that begins this many seconds behind schedule shows that the controller was stalled."""
 _LATE_IN_SEQUENCE: Final = 1.0
+_DISCARDED: Final = "a former leader acknowledged the write, which was lost later"
 
 
 class EndpointOutage(ClientOutage, frozen=True):
@@ -93,6 +94,7 @@ class EndpointResult(Record, frozen=True):
         lost_as_configured: The number of missing writes whose loss the configuration allows.
         evicted: The number of missing writes that eviction explains. They were not verified.
         lost_seconds: The longest period whose acknowledged writes were lost as configured.
+        unbounded_seconds: The part of such a period that no setting of the product limits.
         loss_origins: Which former leaders acknowledged those writes, and in which state.
         read_back_error: Why the keys could not be read back, or "".
         bug: A description of a bug in the client class, which invalidates all measurements.
@@ -121,6 +123,7 @@ class EndpointResult(Record, frozen=True):
     lost: int | None = None
     lost_as_configured: int = 0
     lost_seconds: float = 0.0
+    unbounded_seconds: float = 0.0
     loss_origins: tuple[LossOrigin, ...] = ()
     evicted: int = 0
     read_back_error: str = ""
@@ -228,7 +231,12 @@ class _Endpoint:
             return EndpointResult(
                 described.endpoint, described.address, described.via, bug=bugs[0].message
             )
-        gaps = {connection: list(self._gaps(connection)) for connection in self._connections}
+        read_back = next(reversed(self._of(ev.EndpointReadBack)), None)
+        missing = {*(read_back.missing if read_back else ())}
+        evicted = {w.key for w in self._writes if w.key in missing and allowed.can_be_evicted(w.t)}
+        wiped = max((event.t for event in self._window.of(ClusterGeneration)), default=-math.inf)
+        missing -= evicted | {write.key for write in self._writes if write.sent < wiped}
+        gaps = {name: list(self._gaps(name, missing)) for name in self._connections}
         every_gap = [gap for connection in gaps.values() for gap in connection]
         counted = longest_of(gap.counted for gap in every_gap)
         stalled_on = tuple(
@@ -244,10 +252,10 @@ class _Endpoint:
         recovered = True if any(not wait.without for wait in waits) else None
         if failed:
             recovered = False if any(failure.observed for failure in failed) else None
-        read_back = next(reversed(self._of(ev.EndpointReadBack)), None)
-        missing = {*(read_back.missing if read_back else ())}
-        evicted = {w.key for w in self._writes if w.key in missing and allowed.can_be_evicted(w.t)}
-        lost, excused, seconds = self._losses(missing - evicted, allowed)
+        lost, excused, seconds = self._losses(missing, allowed)
+        # Two single writes that were lost some seconds apart are not seconds of data.
+        period = max((event.period for event in self._of(ev.EndpointWriterStarted)), default=0.0)
+        unbounded = (span for cause, span in seconds.items() if not allowed.is_bounded(cause))
         acknowledged = sum(write.outcome == "ok" for write in self._writes)
         worst = max(every_gap, key=lambda gap: gap.end - gap.start, default=None)
         errors = Counter(worst.errors if worst and described.standard else ())
@@ -274,7 +282,8 @@ class _Endpoint:
             lost=lost if read_back and not read_back.reason else None,
             lost_as_configured=len(excused),
             loss_origins=loss_origins(allowed, ((t, "", 1) for cause, t in excused if cause.new)),
-            lost_seconds=seconds,
+            lost_seconds=max(seconds.values(), default=0.0),
+            unbounded_seconds=min(max(unbounded, default=0.0), len(excused) * period),
             evicted=len(evicted),
             read_back_error=read_back.reason if read_back else "",
             via_down=bool(self._via_down),
@@ -286,7 +295,7 @@ class _Endpoint:
             write_only=described.write_only,
         )
 
-    def _gaps(self, connection: str) -> Iterator[EndpointOutage]:
+    def _gaps(self, connection: str, missing: Collection[str]) -> Iterator[EndpointOutage]:
         """Yield each period, even if short, in which one writer had no write acknowledged."""
         first, *restarts = self._of(ev.EndpointWriterStarted, connection)
         stops = self._of(ev.EndpointWriterStopped, connection)
@@ -295,8 +304,13 @@ class _Endpoint:
             self._window, first.period, unobserved=self._unsent, paused=paused, late=self._late
         )
         writes = self._of(ev.EndpointWrite, connection)
+        changes = takeovers(self._window, self._window.leadership_changes) if missing else ()
+        stale = [(takeover.lost.lo, takeover.rejoined + _LAG) for takeover in changes]
         for gap in client.outages(
-            Attempt(w.sent, w.t, w.outcome == "ok", w.reason) for w in writes
+            Attempt(w.sent, w.t, ok=False, error=_DISCARDED)
+            if w.key in missing and within(stale, w.sent, w.t)
+            else Attempt(w.sent, w.t, w.outcome == "ok", w.reason)
+            for w in writes
         ):
             yield EndpointOutage(**asdict(gap), connection=connection)
 
@@ -350,27 +364,25 @@ class _Endpoint:
         return len(outcomes) == _STILL_FAILING and "ok" not in outcomes
 
     def _losses(
-        self, missing: Iterable[str], allowed: AllowedLosses
-    ) -> tuple[int, list[tuple[Takeover, float]], float]:
+        self, missing: Collection[str], allowed: AllowedLosses
+    ) -> tuple[int, list[tuple[Takeover, float]], dict[Takeover, float]]:
         """Split an endpoint's ``missing`` keys into forbidden losses and allowed losses.
 
         Returns the number of forbidden losses, the cause and the time of each allowed loss,
-        and the most seconds of writes that one failover or power failure lost in an allowed way.
+        and the seconds of writes that each failover or power failure lost in an allowed way.
         """
-        keys = set(missing)
-        wiped = max((event.t for event in self._window.of(ClusterGeneration)), default=-math.inf)
         lost = 0
         excused: list[tuple[Takeover, float]] = []
         for write in self._writes:
-            if write.key not in keys or write.sent < wiped:
+            if write.key not in missing:
                 continue
             takeover = allowed.lost_at(write.t, sent=write.sent)
             if takeover is None or (takeover.new and takeover.lost.lo - write.t > allowed.limit):
                 lost += 1
             else:
                 excused.append((takeover, write.t))
-        seconds = 0.0
+        seconds = {}
         for takeover in {takeover for takeover, _ in excused}:
             times = [t for cause, t in excused if cause is takeover]
-            seconds = max(seconds, max(takeover.lost.lo, *times) - min(times))
+            seconds[takeover] = max(takeover.lost.lo, *times) - min(times)
         return lost, excused, seconds

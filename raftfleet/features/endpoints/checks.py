@@ -10,7 +10,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from raftfleet.judge.analysis.limits import meets
-from raftfleet.judge.analysis.loss_origins import explanation, remedy
+from raftfleet.judge.analysis.loss_origins import explanation, remedy, sync_remedy
 from raftfleet.judge.analysis.outages import longest_bounds
 from raftfleet.judge.checks.data_loss_limit import exceeded_loss_limit, has_loss_limit
 from raftfleet.judge.checks.distance import naming_distance
@@ -233,8 +233,11 @@ def _lost_writes(window: DrillFacts, endpoint: EndpointResult) -> Iterator[Findi
     if endpoint.lost_as_configured:
         text = f"lost {endpoint.lost_as_configured} {of}"
         cause = explanation(endpoint.loss_origins, endpoint.lost_as_configured)
-        hint = remedy(endpoint.loss_origins, window.allowed_losses)
-        if source := exceeded_loss_limit(drill, endpoint.lost_as_configured, endpoint.lost_seconds):
+        losses, origins = window.allowed_losses, endpoint.loss_origins
+        hint = sync_remedy(losses) if losses.power_cuts and not origins else remedy(origins, losses)
+        if source := exceeded_loss_limit(
+            drill, endpoint.lost_as_configured, endpoint.lost_seconds, endpoint.unbounded_seconds
+        ):
             text += f": {endpoint.lost_seconds:.1f} s of data ({source}){cause}"
             yield _finding(endpoint, Severity.VIOLATION, text, hint)
         else:

@@ -26,5 +26,5 @@ FEATURE = Feature(
             "The names of the objects, such as tables or topics, that are allowed to lose data or replicas. `*` matches any text. `observe --expect-loss` overrides it.",
         ),
     },
-    requires=("replicas",),
+    requires=("clients", "endpoints", "replicas"),
 )

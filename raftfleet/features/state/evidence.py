@@ -17,7 +17,7 @@ from raftfleet.domain.state.deletions import (
 from raftfleet.drills.plan.dry_run_cluster import is_predictable
 from raftfleet.journal import events as ev
 from raftfleet.journal.feature_events import ObjectsCreated
-lazy from raftfleet.domain.state.user_data import DataObject, DataState
+lazy from raftfleet.domain.state.user_data import DataObject, DataState, Usage
 
 from .domain import apparent_losses
 lazy from .reader import StateReader
@@ -106,13 +106,17 @@ class EvidenceCollector:
                 self._disturbed.discard(node)
                 self._restarted.discard(node)
 
-    def collect(self, state: DataState, nodes: Collection[str]) -> DeletionEvidence:
+    def collect(
+        self, state: DataState, nodes: Collection[str], usage: Usage | None = None
+    ) -> DeletionEvidence:
         """Return the evidence of these replicas about the apparent losses in ``state``."""
         marker = next(iter(self._markers), "")
         if not marker or self._commands:
             return DeletionEvidence(marker=marker, commands=(*self._commands,))
         logs, commands = self._reader.logs(nodes, self._markers, self._ever_restarted)
-        losses, replicas = apparent_losses(self._before, state), {}
+        losses, replicas = apparent_losses(self._before, state, usage), {}
+        # A replica's small decrease does not confirm a large loss.
+        small = losses - apparent_losses(self._before, state)
         earlier = {entry.key: entry for entry in self._before.objects}
         remaining = {entry.key for entry in state.objects}
         local_data = self._reader.local_data(logs)
@@ -120,6 +124,8 @@ class EvidenceCollector:
             local = {entry.key: entry for entry in local_data[node].objects}
             alike = {key for key in losses if (key in local) == (key in remaining)}
             lost = alike & apparent_losses(self._before, local_data[node])
+            if small:
+                lost |= alike & small & apparent_losses(self._before, local_data[node], usage)
             unproven = (alike - lost) & earlier.keys() & local.keys()
             consistent = (key for key in unproven if _agrees_with_loss(earlier[key], local[key]))
             replicas[node] = replace(

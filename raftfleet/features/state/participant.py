@@ -34,6 +34,7 @@ from .domain.password_changes import compare_passwords
 from .eviction import EvictionRecorder
 from .evidence import EvidenceCollector
 from .exceptions import permitted_losses, unmatched
+from .usage import UsageEvidence
 lazy from .reader import StateReader
 lazy from .settings import StateSettings
 
@@ -59,6 +60,7 @@ class StateGate(Participant):
 
     _before: StateRecorded
     _configuration: Future[StateRecorded]
+    _usage: UsageEvidence
 
     def __init__(
         self,
@@ -168,6 +170,7 @@ class StateGate(Participant):
                 start_passwords=self._start_passwords.result() if self._start_passwords else {},
             )
         )
+        self._usage = UsageEvidence(data, readings, self._control.recorder)
         self._evidence.begin(data, self._read_until)
         self._has_begun = True
         return ""
@@ -324,10 +327,11 @@ class StateGate(Participant):
             wiped=self._is_wiped,
         )
         if moment is not Moment.RESTORED:
-            state = self._with_restarts(state)
+            state = replace(self._with_restarts(state), usage=self._usage.given(readings))
         if self._attributes and any(c.key and not c.advice for c in self._damage(state)):
             excluded = {*self._absent, *control.recorder.cluster_state.witnesses}
-            return replace(state, evidence=self._evidence.collect(data, self._running - excluded))
+            evidence = self._evidence.collect(data, self._running - excluded, state.usage)
+            return replace(state, evidence=evidence)
         return state
 
     def _with_restarts(self, state: StateRecorded) -> StateRecorded:

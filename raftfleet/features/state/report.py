@@ -64,9 +64,10 @@ class StateReport(FeatureReport):
             yield ResultRow(
                 "way back", way_back, Verdict.INCONCLUSIVE, urgent=True, place=Place.DAMAGE
             )
-        if changed := [text for text in result.texts(Effect.CHANGED) if text not in result.deleted]:
+        in_line_lost = {*result.deleted, *result.decreased}
+        if changed := [text for text in result.texts(Effect.CHANGED) if text not in in_line_lost]:
             yield ResultRow("state", one_line(in_one_line(changed)), Verdict.PASS, minor=True)
-        elif not (result.deleted or result.texts(Effect.LOST, Effect.DEGRADED)) and (
+        elif not (in_line_lost or result.texts(Effect.LOST, Effect.DEGRADED)) and (
             text := _intact(result)
         ):
             yield ResultRow("state", text, minor=True, routine=True)

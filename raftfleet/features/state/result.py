@@ -5,19 +5,22 @@ from typing import Final, Self
 
 from msgspec.structs import replace
 
-from raftfleet.domain.claims import Claim, UnknownClaim
+from raftfleet.domain.claims import Claim, Evidence, UnknownClaim
+from raftfleet.domain.limits import LOST_WRITES
 from raftfleet.domain.state.data_changes import DataChange, Effect
 from raftfleet.domain.state.settings_state import causes
 from raftfleet.domain.state.user_data import DataState
 from raftfleet.journal.history_events import Moment, StateRecorded
 from raftfleet.judge.analysis.contribution import USER_DATA, Contribution, DataLoss, LossKind
 from raftfleet.judge.analysis.feature_results import FeatureResult
+from raftfleet.judge.analysis.measurements import Measurement, Owner, loss_measurements
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
+from .analysis import DiscardedWrites
 from .domain import DAMAGE, changes_between, compare_states, new_findings
 from .events import RolesAudited
 
-__all__ = ["WHOLE_STATE", "StateChanges", "first_and_last", "in_one_line"]
+__all__ = ["WHOLE_STATE", "DiscardedWrites", "StateChanges", "first_and_last", "in_one_line"]
 
 WHOLE_STATE: Final = "cluster state"
 _IN_BRIEF: Final = 10
@@ -79,17 +82,30 @@ class StateChanges(FeatureResult, frozen=True):
 
     @property
     def contribution(self) -> Contribution:
-        """The user's objects that were lost, and those that a client has deleted."""
+        """The user's objects that were lost, were deleted by a client, or have decreased."""
         losses = (
             DataLoss(LossKind.LOST, in_one_line(self.texts(Effect.LOST)), subject=USER_DATA),
             DataLoss(LossKind.DELETED, in_one_line(self.deleted, 1), subject=USER_DATA),
+            DataLoss(LossKind.DECREASED, in_one_line(self.decreased, 1), subject=USER_DATA),
         )
         return Contribution(tuple(loss for loss in losses if loss.evidence))
+
+    def measurements(self, drill: DrillFacts) -> tuple[Measurement, ...]:
+        """Return a loss of unknown extent if objects were lost, so that `max_data_loss` is not met."""
+        if not (self.texts(Effect.LOST) and drill.drill.budget.keys() & {"data_loss", LOST_WRITES}):
+            return ()
+        owner = Owner(USER_DATA, USER_DATA)
+        return loss_measurements("user-data-survives", None, 0, Evidence(0, "object"), owner)
 
     @property
     def deleted(self) -> list[str]:
         """The descriptions of the deletions that the evidence attributes to a client."""
         return [*dict.fromkeys(change.text for change in self.changes if change.by_client)]
+
+    @property
+    def decreased(self) -> list[str]:
+        """The descriptions of the counted decreases that fail no check."""
+        return [*dict.fromkeys(change.text for change in self.changes if change.is_tolerated)]
 
     def texts(self, *effects: Effect) -> list[str]:
         """Return the descriptions of the changes with these effects."""
@@ -97,7 +113,9 @@ class StateChanges(FeatureResult, frozen=True):
 
     def in_brief(self) -> Self:
         """Return the result with only the first changes of each effect."""
-        ranked = sorted(self.changes, key=lambda change: not change.by_client)
+        ranked = sorted(
+            self.changes, key=lambda change: not (change.by_client or change.is_tolerated)
+        )
         kept = ([c for c in ranked if c.effect is effect][:_IN_BRIEF] for effect in Effect)
         return replace(self, changes=tuple(change for changes in kept for change in changes))
 

@@ -67,6 +67,10 @@ class AllowedLosses:
         forgets = may_forget.seconds if may_forget else None
         self._forgets = math.inf if forgets is None else forgets
 
+    def is_bounded(self, cause: Takeover | None) -> bool:
+        """Return whether a setting limits the loss in a failover or, otherwise, in a power failure."""
+        return self.configured if cause and cause.new else math.isfinite(self._forgets)
+
     def lost_with(self, write: WriteEnded) -> Takeover | None:
         """Return the leader change or power failure that explains why a write was lost, or None.
 

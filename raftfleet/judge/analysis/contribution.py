@@ -8,10 +8,14 @@ import msgspec
 from raftfleet.util.record import Record
 lazy from raftfleet.domain.values import Interval
 
-__all__ = ["USER_DATA", "Contribution", "DataLoss", "LossKind", "PathOutage"]
+from .measurements import APPLICATION
+
+__all__ = ["OF_USER", "USER_DATA", "Contribution", "DataLoss", "LossKind", "PathOutage"]
 
 USER_DATA: Final = "user data"
 """The subject of a `DataLoss` of the user's own objects."""
+OF_USER: Final = (USER_DATA, APPLICATION.label)
+"""The subjects that are not test data."""
 
 
 class LossKind(enum.StrEnum):
@@ -22,6 +26,7 @@ class LossKind(enum.StrEnum):
     UNKNOWN = "unknown"
     UNTESTED = "not tested"
     DELETED = "deleted by a client"
+    DECREASED = "decreased"
     NONE = "none"
 
 
@@ -45,7 +50,7 @@ class DataLoss(msgspec.Struct, frozen=True):
     @property
     def rank(self) -> tuple[int, bool]:
         """The sort key, which is lowest for the worst result. The user's data precedes test data."""
-        return [*LossKind].index(self.kind), self.subject != USER_DATA
+        return [*LossKind].index(self.kind), self.subject not in OF_USER
 
 
 class PathOutage(Record, frozen=True):

@@ -30,6 +30,7 @@ from .outages import Outage, outages
 from .rejoins import catch_ups
 from .replica_reads import ReadRound, rounds
 from .spans import joined, within
+from .stale_leaders import StaleLeader, stale_leaders
 from .takeovers import Takeover, takeovers
 from .window import Window
 from .write_paths import WritePath, direct_path
@@ -93,7 +94,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         """
         if self._substitute:
             return self._substitute.outages
-        return tuple(outages(self, self.observation_gaps))
+        return tuple(outages(self, self.observation_gaps, self.stale_leaders))
 
     @cached_property
     def failsafe_outages(self) -> tuple[FailsafeOutage, ...]:
@@ -181,6 +182,11 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
             self, self.read_rounds, self.run.writes, self.allowed_losses, self.leadership_changes
         )
         return with_lost_load(checked, self, self.read_rounds, self.allowed_losses)
+
+    @cached_property
+    def stale_leaders(self) -> tuple[StaleLeader, ...]:
+        """The periods in which a failed or replaced leader acknowledged writes that are lost."""
+        return tuple(stale_leaders(self, self.leadership_changes, self.stores_checked))
 
 
 def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[DrillFacts]:

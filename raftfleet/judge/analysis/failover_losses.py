@@ -42,6 +42,7 @@ class FailoverLoss(Record, frozen=True):
         span: The seconds from the first lost write until the old leader failed, or until the last
             lost write if that came later. This is the data loss that an RPO limits.
         origins: Which former leaders acknowledged the writes of a failover, and in which state.
+        writes: The lost writes that were recorded individually.
     """
 
     takeover: Takeover
@@ -50,6 +51,7 @@ class FailoverLoss(Record, frozen=True):
     allowed: bool
     span: float = 0.0
     origins: tuple[LossOrigin, ...] = ()
+    writes: tuple[ev.WriteEnded, ...] = ()
 
 
 def _span(takeover: Takeover, times: Collection[float]) -> float:
@@ -106,7 +108,8 @@ def failover_losses(
             allowed = not cause.new or oldest <= losses.limit
             acknowledgements = ((write.t, acknowledged_by(write), 1) for write in writes)
             origins = loss_origins(losses, acknowledgements) if cause.new else ()
-            yield FailoverLoss(cause, len(times), oldest, allowed, _span(cause, times), origins)
+            span = _span(cause, times)
+            yield FailoverLoss(cause, len(times), oldest, allowed, span, origins, tuple(writes))
 
 
 def discarded_and_overwritten(

@@ -20,6 +20,7 @@ __all__ = [
     "loss_origins",
     "merged",
     "remedy",
+    "sync_remedy",
 ]
 
 _IN_FLIGHT = 1.0
@@ -111,6 +112,12 @@ def remedy(origins: Sequence[LossOrigin], losses: AllowedLosses) -> str:
     is_stale = bool(origins) and origins[0].cause is not LossCause.UNREPLICATED
     advice = (is_stale and losses.stale_remedy) or losses.remedy or _WAIT_FOR_REPLICAS
     return f"if this loss is not acceptable, {advice}"
+
+
+def sync_remedy(losses: AllowedLosses) -> str:
+    """Return the advice against a loss in a power failure, with the product's setting."""
+    advice = "configure the system to sync each write before it acknowledges it"
+    return f"if this loss is not acceptable, {advice} ({losses.why_forgotten})"
 
 
 def _responsible(losses: AllowedLosses, t: float, node: str) -> Takeover | None:

@@ -140,7 +140,9 @@ def _add_loss(
     allowed = not takeover.new or oldest <= losses.limit
     acknowledgements = ((group[0], "", group[2]) for group in groups if takeover.new)
     origins = merged([*known.origins, *loss_origins(losses, acknowledgements)])
-    total = FailoverLoss(takeover, known.count + count, oldest, allowed, span, origins)
+    total = FailoverLoss(
+        takeover, known.count + count, oldest, allowed, span, origins, known.writes
+    )
     checked.failovers = [loss for loss in checked.failovers if loss is not known] + [total]
     if not allowed:
         count += known.count if known.allowed else 0

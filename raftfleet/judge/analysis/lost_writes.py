@@ -47,6 +47,7 @@ class StoresChecked(Record):
         lost: The number of write operations that are missing from each node that was read,
             excluding the losses that the configuration allows.
         failovers: The losses of each failover, for systems that are allowed to lose writes.
+        gone: The acknowledged writes that are missing from every node.
         not_read: The nodes that were not read completely at the end, each with the reason.
         looked_for: The number of writes that were verified.
         unverified: The number of writes that were acknowledged after the last read-back, or of
@@ -59,6 +60,7 @@ class StoresChecked(Record):
     defects: list[StoreDefect] = field(default_factory=list)
     lost: dict[str, int] = field(default_factory=dict)
     failovers: list[FailoverLoss] = field(default_factory=list)
+    gone: list[ev.WriteEnded] = field(default_factory=list)
     not_read: dict[str, str] = field(default_factory=dict)
     looked_for: int = 0
     unverified: int = 0
@@ -149,7 +151,7 @@ def check_stores(
     recovered = history.recovered(last_values(read)) if gone or losses.takeovers else []
     counted = {identity for identities in lost.values() for identity in identities}
     allowed = [write for identity, write in gone.items() if identity not in counted]
-    hidden = 0
+    checked.gone, hidden = [*gone.values()], 0
     for takeover in takeovers(window, changes) if counted else ():
         checked.defects[:0] = _late_defects(takeover, losses, gone.values())
         writes = (

@@ -29,10 +29,12 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.timing_events import GapWritesStarted, GapWritesStopped
 from raftfleet.util.record import Record
 
+from .allowed_losses import acknowledged_by
 from .distance import request_delay
 from .outage_meter import OutageMeter, Pause, Successes, Unavailability
 from .spans import TimeSpan, longest_of, total, within, without
 lazy from .observation_gaps import ObservationGaps
+lazy from .stale_leaders import StaleLeader
 lazy from .window import Window
 
 __all__ = [
@@ -158,10 +160,13 @@ class Writing(Record, frozen=True):
     period: float
 
 
-def outages(window: Window, observation_gaps: ObservationGaps) -> list[Outage]:
+def outages(
+    window: Window, observation_gaps: ObservationGaps, stale: Sequence[StaleLeader] = ()
+) -> list[Outage]:
     """Return the periods of a drill in which no write was acknowledged.
 
     The outages of individual nodes come first, followed by the outages of the whole cluster.
+    The writes that ``stale`` leaders acknowledged count as failed.
     """
     vias = {event.via for event in window.of(ev.WriteSkipped)}
     writers = {event.via for event in window.run.journal.of(ev.WriterStarted)}
@@ -175,7 +180,7 @@ def outages(window: Window, observation_gaps: ObservationGaps) -> list[Outage]:
         name: observation_gaps.unsent(name) + blind for name in {"", *vias, *writes, *writers}
     }
     nodes = {
-        via: _ThroughNode.of(_arrived(node_writes, unsent[via]))
+        via: _ThroughNode.of(_arrived(_lasting(node_writes, stale), unsent[via]))
         for via, node_writes in writes.items()
     }
     detected: list[Outage] = []
@@ -302,6 +307,17 @@ def _arriving(spans: Sequence[Writing], unsent: Sequence[TimeSpan]) -> list[Writ
         for span in spans
         for lo, hi in without([(span.lo, span.hi)], unsent)
     ]
+
+
+def _lasting(
+    writes: Sequence[ev.WriteEnded], stale: Sequence[StaleLeader]
+) -> Sequence[ev.WriteEnded]:
+    for leader in stale:
+        writes = [
+            replace(w, outcome="unknown") if leader.covers(acknowledged_by(w), w.t, w.t) else w
+            for w in writes
+        ]
+    return writes
 
 
 def _arrived(

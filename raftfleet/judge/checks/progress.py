@@ -107,6 +107,11 @@ def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
     if _election_never_completed(window, outage):
         limit = "no leader was elected within the expected range"
     text = _described(outage, limit)
+    if any(
+        s.since < s.takeover.t and s.since < outage.end and outage.start < s.until
+        for s in window.stale_leaders
+    ):
+        text += "; writes that were lost later do not count"
     counted = _counted(window, outage)
     if counted.lo < outage.bounds.lo and not window.holes:
         text += f"; {counted.lo:.1f} s excluding the time in which the drill left no quorum"
@@ -340,7 +345,9 @@ def _was_away(window: DrillFacts, outage: Outage, budget: float) -> bool:
     It is not explained if writes kept failing for too long after the node's return.
     """
     allowed = min(budget, reaction_of(_timing(window))) if outage.lasted_to_the_end else budget
-    return any(
+    end = outage.end
+    is_stale = any(stale.covers(outage.via, end - allowed, end) for stale in window.stale_leaders)
+    return is_stale or any(
         absence.node == outage.via
         and absence.lo < outage.end <= absence.hi + allowed
         and absence.hi > outage.start

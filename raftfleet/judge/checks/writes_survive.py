@@ -3,19 +3,20 @@
 A write that got no definite response is allowed to be either present or absent. However, once a
 read has returned its value, that write must not disappear either. If the system's configuration
 allows a failover to lose writes, such a loss is only a warning, unless it exceeds the user's limit
-(`max_data_loss`).
+(`max_data_loss`). If neither that limit nor a setting of the product bounds the loss, it must not
+include writes from more than a second before the leader failed.
 """
 
 from collections.abc import Iterator, Sequence
 
-from raftfleet.judge.analysis.loss_origins import merged, remedy
+from raftfleet.judge.analysis.loss_origins import merged, remedy, sync_remedy
 from raftfleet.judge.analysis.replica_reads import ReadRound, keys_known_to_exist, last_values
 from raftfleet.judge.analysis.write_rate import generated_writes
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 lazy from raftfleet.judge.analysis.failover_losses import FailoverLoss
 lazy from raftfleet.judge.analysis.write_history import WriteHistory
 
-from .data_loss_limit import exceeded_loss_limit
+from .data_loss_limit import exceeded_loss_limit, has_loss_limit
 from .finding import Check, Examines, Finding, Severity, count_of
 from .missing_evidence import HINT_RERUN
 from .standard import WITH_WRITES
@@ -30,7 +31,6 @@ _LONG = 1.0
 _HINT_LAG = (
     "monitor the replication lag, and configure the leader to refuse writes when it is too high"
 )
-_HINT_SYNC = "if this loss is not acceptable, configure the system to sync each write before it acknowledges it"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -54,7 +54,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.WARNING, text, hint=remedy(origins, losses))
     if lost := [loss for loss in stores.allowed if not loss.takeover.new]:
         text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why_forgotten}"
-        yield Finding(_NAME, Severity.WARNING, text, hint=_HINT_SYNC)
+        yield Finding(_NAME, Severity.WARNING, text, hint=sync_remedy(losses))
     for name, reason in stores.not_read.items():
         text = f"the local data of {name} was not verified: {reason}"
         yield Finding(_NAME, Severity.GAP, text, name)
@@ -69,12 +69,16 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _beyond_user_limit(window: DrillFacts) -> Iterator[Finding]:
-    """Yield a violation for each loss that the configuration allows but `max_data_loss` does not."""
-    allowed = window.stores_checked.allowed
+    """Yield a violation for each loss that the configuration allows but the limit does not."""
+    allowed, losses = window.stores_checked.allowed, window.allowed_losses
     for loss in allowed:
-        if source := exceeded_loss_limit(window.drill, sum(a.count for a in allowed), loss.span):
+        # A client does not have to send its later writes to the old leader, as direct writes do.
+        unbounded = 0.0 if losses.is_bounded(loss.takeover) else loss.oldest
+        count = sum(each.count for each in allowed)
+        if source := exceeded_loss_limit(window.drill, count, loss.span, unbounded):
             text = f"{_how_many([loss], window)}: {loss.span:.1f} s of data was lost ({source})"
-            hint = remedy(loss.origins, window.allowed_losses) if loss.takeover.new else _HINT_SYNC
+            origins = () if unbounded and not has_loss_limit(window.drill) else loss.origins
+            hint = remedy(origins, losses) if loss.takeover.new else sync_remedy(losses)
             yield Finding(
                 _NAME, Severity.VIOLATION, text, t=loss.takeover.t, stated=True, hint=hint
             )

@@ -10,6 +10,7 @@ from raftfleet.domain.drill_names import listed_name
 from raftfleet.domain.failover_causes import SWITCHOVER
 from raftfleet.errors import ExitCode
 from raftfleet.judge.analysis.contribution import LossKind
+from raftfleet.judge.analysis.loss_origins import LossCause
 from raftfleet.judge.analysis.operations import MAINTENANCE
 from raftfleet.judge.checks.finding import count_of
 from raftfleet.judge.verdict import Exit, ExitClass, Outcome, Severity, Verdict
@@ -56,11 +57,13 @@ def format_verdict(drill: DrillSummary) -> str:
     """Return a drill's verdict as text, such as "FAIL" or "PASS, 3 writes lost as configured".
 
     "As configured" means that the cluster's settings, such as asynchronous replication, allow the
-    loss.
+    loss. The count is the highest of any client, without the direct writes to a former leader.
     """
     text, counts = str(drill.verdict).upper(), dict[str, int]()
+    stale = sum(o.count for o in drill.loss_origins if o.cause is not LossCause.UNREPLICATED)
     for loss in drill.losses:
-        counts[loss.noun] = counts.get(loss.noun) or loss.count
+        is_direct = drill.has_direct_writes and not loss.subject
+        counts[loss.noun] = max(counts.get(loss.noun, 0), loss.count - stale * is_direct)
     losses = " and ".join(count_of(count, noun) for noun, count in counts.items() if count)
     if drill.verdict is Verdict.FAIL or not losses:
         return text

@@ -64,7 +64,7 @@ class _Status(msgspec.Struct, frozen=True, rename="camel"):
 def read_key_space(at: Access, timeout: float) -> list[dict[str, object]]:
     """Count keys by prefix with `POST /v3/kv/range` on the client port, with `keys_only`.
 
-    Above 30 MB of data, also send `POST /v3/lease/leases` and `POST /v3/lease/timetolive`.
+    Above 30 MB, or 500 keys in a prefix, also send `POST /v3/lease/leases` and `POST /v3/lease/timetolive`.
     """
     try:
         return _Census(at, timeout).objects()
@@ -152,6 +152,9 @@ class _Census:
         return call(self._at, "kv/range", body, _Page, timeout=self._timeout)
 
     def _itemised(self) -> list[dict[str, object]]:
+        if self._is_small and any(self._skipped.values()):  # the skipped keys can have leases
+            leased_keys, self._has_all_leases = read_leased_keys(self._at, self._timeout)
+            self._leased |= leased_keys
         counts = {p: seen + self._skipped[p] for p, seen in self._seen.items() if p != _OWN}
         leased = Counter(map(_prefix, self._leased))
         durable: dict[bytes, int] = {}

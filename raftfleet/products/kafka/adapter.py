@@ -237,7 +237,9 @@ class Kafka(System):
         By default, Kafka relies on replication and does not sync messages to disk.
         """
         del node
-        return MayLose("Kafka relies on replication, and by default does not sync messages to disk")
+        return MayLose(
+            "Kafka relies on replication, and by default does not sync messages to disk; with log.flush.interval.messages=1 nothing is lost"
+        )
 
     def data_folder(self, node: Node) -> str:
         """Return the first directory of the node's `log.dirs`."""

@@ -350,6 +350,16 @@ def test_a_dead_application_delays_only_one_node_by_the_recovery_timeout(world: 
     assert waits == [60, 20]
 
 
+def test_a_deposed_node_that_accepts_writes_is_not_kept_away_for_long(world: World) -> None:
+    world.writers[APP] = lambda: ["n1"]
+    world.let(4)
+    with world.participant.observing(lambda: None):
+        world.story.fault("partition", "n1").elect("n2", term=2)
+        world.waited = 0
+        world.participant.await_recovery("n1")
+    assert 20 <= world.waited < 30
+
+
 def test_writes_that_cannot_be_read_are_neither_good_nor_bad(world: World) -> None:
     world.writers[APP] = lambda: [world.leader]
     drill = world.crash(lambda: (world.unreadable.add("n2"), world.reconnecting.add(APP)))

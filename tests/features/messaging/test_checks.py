@@ -132,6 +132,11 @@ def test_an_allowed_loss_fails_only_beyond_the_limit(limits: Any, severity: Seve
     assert "11 of 101 acknowledged" in only(journal, "messages-delivered", severity)
 
 
+def test_without_a_limit_a_loss_of_more_than_one_second_fails() -> None:
+    bus = MessagingStory(**ACKS_1).works().run(2, losing={"p1"})
+    assert "unless you set `max_data_loss`" in only(bus.end("exhausted"), "messages-delivered")
+
+
 def test_a_power_failure_may_lose_messages_if_the_cluster_does_not_sync_them() -> None:
     bus = MessagingStory().works().run(0.3, losing={"p1"})
     bus.story.fault("power-off", "n3").undo("power-off", "n3")

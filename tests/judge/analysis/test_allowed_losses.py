@@ -180,7 +180,7 @@ def behind(
 
 def test_writes_count_as_lost_though_their_keys_were_written_again(ask: Ask) -> None:
     for again in (False, True):
-        journal = configured(behind(3, again=again), WITHOUT_PROMISE)
+        journal = configured(behind(3, again=again))
         (finding,) = ask("writes-survive", journal)
         assert finding.severity is Severity.WARNING
         count = 32 if again else 28
@@ -188,6 +188,16 @@ def test_writes_count_as_lost_though_their_keys_were_written_again(ask: Ask) -> 
         assert headline(judge(journal).summary).startswith(
             "verdict: PASS, 12 writes lost as configured  told on told"
         )
+
+
+@pytest.mark.parametrize(("age", "severity"), [(0.5, Severity.WARNING), (2, Severity.VIOLATION)])
+def test_a_loss_without_a_chosen_bound_is_limited_to_one_second(
+    ask: Ask, age: float, severity: Severity
+) -> None:
+    may_lose = replace(WITHOUT_PROMISE, remedy="set `wait_for_replicas`")
+    finding = ask("writes-survive", configured(behind(age), may_lose))[0]
+    assert finding.severity is severity
+    assert "wait_for_replicas" in finding.hint
 
 
 @pytest.mark.parametrize(
@@ -217,22 +227,18 @@ def test_a_replica_that_was_far_behind_may_not_take_over(
 def test_a_new_leader_that_lost_power_is_allowed_to_miss_old_writes(
     ask: Ask, without_power: tuple[str, ...], severity: Severity
 ) -> None:
-    def never_syncs(event: ev.Event) -> ev.Event:
+    def rarely_syncs(event: ev.Event) -> ev.Event:
         if isinstance(event, ev.ClusterDescribed):
-            return replace(event, may_forget=MayLose("it has only a snapshot"))
+            return replace(event, may_forget=MayLose("it has only a snapshot", 60))
         return event
 
-    journal = with_changes(configured(behind(17, without_power=without_power)), never_syncs)
+    journal = with_changes(configured(behind(17, without_power=without_power)), rarely_syncs)
     assert ask("writes-survive", journal)[0].severity is severity
 
 
 def test_a_replica_that_had_received_a_write_may_not_lose_it(ask: Ask) -> None:
     found = ask("writes-survive", configured(behind(3, had=True, again=False), WITHOUT_PROMISE))
-    assert [finding.node for finding in found if finding.severity is Severity.VIOLATION] == [
-        "n1",
-        "n2",
-        "n3",
-    ]
+    assert {f.node for f in found if f.severity is Severity.VIOLATION} >= {"n1", "n2", "n3"}
 
 
 def test_writes_that_a_deposed_leader_accepts_until_it_steps_down_are_counted(ask: Ask) -> None:

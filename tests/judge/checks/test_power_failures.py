@@ -45,6 +45,15 @@ def test_losing_writes_that_are_synced_lazily_is_a_warning(ask: Ask) -> None:
     assert finding.message.endswith("it syncs every 5 s")
 
 
+@pytest.mark.parametrize(("age", "severity"), [(0.5, Severity.WARNING), (2, Severity.VIOLATION)])
+def test_a_system_that_never_syncs_is_allowed_to_lose_one_second(
+    ask: Ask, age: float, severity: Severity
+) -> None:
+    finding = ask("writes-survive", blackout(MayLose("fsync is off"), before=age))[0]
+    assert finding.severity is severity
+    assert "fsync is off" in finding.hint
+
+
 @pytest.mark.parametrize(
     ("may_forget", "before"), [(None, 1), (MayLose("it syncs every 5 s", 5), 7)]
 )

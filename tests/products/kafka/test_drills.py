@@ -64,7 +64,8 @@ def test_lost_messages_are_those_that_an_independent_consumer_misses(cluster: Cl
         "client": "tests.products.kafka.cluster:KeepingClient",
         "recovery_timeout": "12s",
     }
-    result = messages(cluster.fleet, "isolate-leader", violated={"message-flow"}, **options)
+    violated = {"message-flow", "messages-delivered"}
+    result = messages(cluster.fleet, "isolate-leader", violated, **options)
     lines = [
         line.split() for line in (cluster.fleet.folder / "acknowledged").read_text().splitlines()
     ]

@@ -142,8 +142,9 @@ def start_instance(hosts: Hosts, host: str, name: str, program: str, config: str
     hosts.on(host, f"mkdir -p /var/lib/redis; systemctl daemon-reload; systemctl start {name}")
 
 
-def assert_passes(fleet: Fleet, drill: str) -> None:
-    output = fleet.run("drill", drill, "-i", fleet.inventory, "-e", "victim=leader", timeout=300)
+def assert_passes(fleet: Fleet, drill: str, *options: str) -> None:
+    options = ("-i", str(fleet.inventory), "-e", "victim=leader", *options)
+    output = fleet.run("drill", drill, *options, timeout=300)
     assert output.code == 0, output.text
 
 
@@ -170,7 +171,7 @@ def test_redis_on_ipv6_with_host_names_and_a_replica_that_is_never_promoted(tmp_
         assert "cannot become leader of redis: its replica-priority is 0" in init_and_status(hosts)
         assert_passes(hosts.fleet, "crash")
         assert hosts.fleet.summary()["failovers"][0]["new_leader"] == hosts.addresses["n2"]
-        assert_passes(hosts.fleet, "isolate-leader")
+        assert_passes(hosts.fleet, "isolate-leader", "--max-data-loss=5m")
 
 
 def test_three_redis_servers_and_sentinels_on_one_host(tmp_path: Path) -> None:
@@ -248,7 +249,7 @@ class TestBundledRole:
         checks = violated(deployed, "isolate-follower", ("-e", "victim=leader"))
         assert {"split-brain", ALONE} <= checks
 
-    def test_write_loss_that_the_configuration_allows_is_counted_and_passes(
+    def test_write_loss_that_the_configuration_allows_passes_within_a_limit(
         self, deployed: Fleet
     ) -> None:
         """The setting is read from the servers, because the inventory omits it."""
@@ -257,7 +258,7 @@ class TestBundledRole:
         silent = deployed.write("silent.yml", yaml.safe_dump(hosts))
         for host in HOSTS:
             on(deployed, host, f"{ROLE_CLI} CONFIG SET min-replicas-to-write 0")
-        output = deployed.run("drill", "isolate-leader", "-i", silent)
+        output = deployed.run("drill", "isolate-leader", "-i", silent, "--max-data-loss=5m")
         assert output.code == 0, output.text
         assert re.search(
             r"yes, as configured: [1-9]\d* of \d+ acknowledged writes", output.unwrapped
@@ -284,7 +285,8 @@ class TestSentinelsElsewhere:
     )
     def test_drills_pass(self, pair: Fleet, drill: str) -> None:
         victim = [] if drill == "store-quorum-loss" else ["-e", "victim=leader"]
-        output = pair.run("drill", drill, "-i", pair.inventory, *victim)
+        limit = ["--max-data-loss=5m"] * (drill == "isolate-leader")  # no setting can bound it
+        output = pair.run("drill", drill, "-i", pair.inventory, *victim, *limit)
         assert output.code == 0, output.text
 
     @pytest.mark.parametrize("system", ["redis", "redis-sentinel"])

@@ -6,6 +6,8 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import Final, Self
 
+from msgspec.structs import replace
+
 from raftfleet.domain.values import Interval
 from raftfleet.features.clients.domain.writes import (
     ALL,
@@ -22,8 +24,8 @@ from raftfleet.features.clients.domain.writes import (
     state_of,
 )
 from raftfleet.features.clients.events import WriteCounters, WritesAwaited, WritesCounted
+from raftfleet.features.endpoints.events import EndpointWrite
 from raftfleet.judge.analysis.spans import TimeSpan, joined, longest_of, within, without
-from raftfleet.judge.analysis.write_paths import MESSAGES
 from raftfleet.util.record import Record
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
@@ -120,15 +122,15 @@ class ApplicationWrites(Record, frozen=True):
 def _counts(drill: DrillFacts, counters: WriteCounters) -> Counts:
     """Return all readings of a drill, with the writes of all of raftfleet's clients."""
     own = [write for event in drill.events for write in own_writes(event)] if counters.own else []
-    for workload in drill.workloads if counters.own else ():
-        own += (
-            OwnWrite(s.scheduled - s.spread, s.ended + s.spread, s.outcome == "ok", "", s.writes)
-            for path in workload.paths(drill)
-            if path.connection != MESSAGES
-            for s in (*path.samples, *path.to_absent, *path.unobserved)
-            if s.outcome in {"ok", "unknown"}
-        )
-    return Counts(counters, drill.of(WritesCounted), own)
+    endpoint_writes = (w for w in drill.of(EndpointWrite) if w.outcome != "refused")
+    own += (OwnWrite(w.sent, w.t, w.outcome == "ok") for w in endpoint_writes)
+    readings = (
+        replace(r, is_deposed=True)
+        if any(stale.covers(r.node, r.before.lo, r.after.hi) for stale in drill.stale_leaders)
+        else r
+        for r in drill.of(WritesCounted)
+    )
+    return Counts(counters, readings, own)
 
 
 def _rates(
@@ -209,6 +211,7 @@ def _possible_writes(
             for absence in drill.absences
             if absence.node == node and (absence.kind == "pause" or not absence.isolated)
         ]
+        stopped += ((s.since, s.until) for s in drill.stale_leaders if s.takeover.old == node)
         silent: set[int] = set()
         for last in range(len(readings)):
             for first, _, most in counts.merged(name, readings, last):

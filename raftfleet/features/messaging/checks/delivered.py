@@ -1,7 +1,8 @@
 """`messages-delivered`: every subscription must receive every acknowledged message.
 
 If the settings allow a message to be lost, its loss is only a warning, unless it exceeds the user's
-limit (`max_data_loss`). A message that arrives late is not lost. If the final drain could not tell
+limit (`max_data_loss`). Without that limit or a bound in the settings, the limit is one second.
+A message that arrives late is not lost. If the final drain could not tell
 the two apart, the drill is inconclusive. It is also inconclusive if messages are missing and the
 drill may have reached a limit that the broker imposes on its queues, such as a RabbitMQ policy with
 `max-length`.
@@ -100,8 +101,11 @@ def _allowed_loss(window: DrillFacts, result: MessagingResult) -> Finding:
         remedy = f"use {described.lossless or 'settings that guarantee delivery'}"
         remedy += " in your application, and test it with `raft_messaging`"
     severity = Severity.VIOLATION if "writes-survive" in drill.forbids else Severity.WARNING
-    if source := exceeded_loss_limit(drill, missing.count, missing.seconds):
+    is_bounded = described.no_loss and window.allowed_losses.is_bounded(None)
+    unbounded = 0.0 if is_bounded else missing.seconds
+    if source := exceeded_loss_limit(drill, missing.count, missing.seconds, unbounded):
         severity = Severity.VIOLATION
+        remedy += f" ({window.allowed_losses.why_forgotten})" * described.no_loss
         why = f"which is {missing.seconds:.1f} s of data and exceeds the limit ({source})"
     text = f"{_lost(result, missing)} ({_details(result, missing)}), {why}"
     hint = f"to prevent this loss, {remedy}"

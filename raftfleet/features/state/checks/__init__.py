@@ -17,6 +17,7 @@ from raftfleet.judge.checks.traits import Excuse, Stage, Traits
 lazy from raftfleet.journal.history_events import StateRecorded
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
+from .discarded import discarded_writes
 from .triggered import triggered_findings
 
 __all__ = ["CLUSTER_RESTORED", "NO_NEW_FINDINGS", "USER_DATA_SURVIVES"]
@@ -74,6 +75,7 @@ def _survives(drill: DrillFacts) -> Iterator[Finding]:
     for finding in _findings(drill, USER_DATA_SURVIVES, Effect.LOST, Severity.VIOLATION, hint):
         cause = doubt and f". It was not attributed to a client, because {doubt}"
         yield replace(finding, message=finding.message + cause)
+    yield from discarded_writes(drill, USER_DATA_SURVIVES.name)
     if result.deleted:
         text = f"deleted by a client: {in_one_line(result.deleted)}. {_time_of_deletion(drill)}"
         yield Finding(
@@ -186,10 +188,12 @@ USER_DATA_SURVIVES = Check(
     ),
     traits=Traits(Stage.DATA, Excuse.LOSS, rank=1),
 )
-"""`user-data-survives`: no table, topic or other object of the user may be missing or emptied.
+"""`user-data-survives`: no table, topic or other object of the user is missing or has lost items.
 
 A missing account, a password that a restart has replaced, and a sequence that went back are losses too.
 Expiry, retention and the application's own deletions [are not losses](../concepts/cluster-state.md).
+The application's writes that a former leader accepted and then discarded have to stay within the
+[limit for data loss](../concepts/verdicts.md#data-loss).
 """
 
 NO_NEW_FINDINGS = Check(

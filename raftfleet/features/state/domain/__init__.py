@@ -18,7 +18,7 @@ from raftfleet.journal.history_events import Moment, StateRecorded
 lazy from raftfleet.domain.audit import AuditFinding
 lazy from raftfleet.domain.run_kinds import RunKind
 lazy from raftfleet.domain.state.deletions import Key
-lazy from raftfleet.domain.state.user_data import DataState
+lazy from raftfleet.domain.state.user_data import DataState, Usage
 
 from .attribution import Attribution
 from .definition_changes import compare_definitions
@@ -36,9 +36,9 @@ def changes_between(before: StateRecorded, after: StateRecorded, kind: RunKind) 
     return compare_states(before, after, kind)[0]
 
 
-def apparent_losses(before: DataState, after: DataState) -> set[Key]:
+def apparent_losses(before: DataState, after: DataState, usage: Usage | None = None) -> set[Key]:
     """Return the objects that have lost data, regardless of the cause and of the user's exceptions."""
-    before, given = with_names(before, new_names(before, after)), Circumstances()
+    before, given = with_names(before, new_names(before, after)), Circumstances(usage=usage)
     changes = compare_with_claims(before, after, given)[0]
     changes += compare_definitions(before.definitions, after.definitions, given)[0]
     return {change.key for change in changes if change.key}
@@ -55,6 +55,7 @@ def compare_states(
         elapsed=after.t - before.t + max((a.seconds for a in before.activity), default=0),
         earlier=before.activity,
         later=after.activity,
+        usage=after.usage,
         expected=before.expected_losses,
         accepted=before.accepted_losses,
         absent=after.absent,

@@ -82,7 +82,7 @@ class Attribution:
             n
             for n, old in zip(drops, self._old.values(), strict=True)
             if 2 * n > (old.durable or 0)
-        ]
+        ] or [n for n in drops if n > 0]
         unflushed = sorted(large, reverse=True)[replica.log.flushes :]
         return bool(large) and replica.log.deletions >= sum(unflushed)
 
