@@ -14,6 +14,7 @@ import pytest
 
 from raftfleet.cluster.hosts.host_clocks import HostClocks
 from raftfleet.cluster.hosts.host_shell import HostShell, host_script
+from raftfleet.cluster.node_logs import logs as logs_module
 from raftfleet.cluster.node_logs.log_listing import parse_unreadable_log
 from raftfleet.cluster.node_logs.logs import NodeLogs, _below, earlier_errors_of
 from raftfleet.cluster.supervisors import external_supervisor
@@ -372,6 +373,17 @@ def test_an_error_that_the_log_had_before_the_drill_is_marked(logged: Logged) ->
     logged.logs.collect(earlier_errors_of({"n1": logged.logs}))
     known = {t.quotation: t.logged_before for t in logged.bench.all(LogTally) if t.level == "ERROR"}
     assert known == {"job 2 failed": True, "cannot load the plugin": False}
+
+
+def test_a_line_about_the_controller_is_marked(
+    logged: Logged, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(logs_module, "controller_addresses", lambda _: {"192.0.2.1", "127.0.0.1"})
+    lines = {"rejected 192.0.2.1:4000": True, "denied 192.0.2.10": False, "bad 127.0.0.1": False}
+    for line in lines:
+        write_error(logged, line)
+    logged.logs.collect()
+    assert {t.quotation: t.names_controller for t in logged.bench.all(LogTally)} == lines
 
 
 def test_the_earlier_log_is_read_only_for_an_unknown_error(logged: Logged) -> None:

@@ -53,7 +53,7 @@ _LOOK_AT_FAILURE = 6
 _FINDINGS = 3
 _PER_LABEL = 2
 _ALWAYS_SHOWN = (
-    *(CLUSTER, "failover", "outage", "lost"),
+    *(CLUSTER, "failover", "outage", "endpoint", "lost"),
     *("procedure", "simulated", "stopped", "assisted", "measured"),
 )
 """The labels of the main results, and of the lines that state the scope of a verdict."""

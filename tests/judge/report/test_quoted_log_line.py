@@ -9,6 +9,7 @@ from raftfleet.commands.validate.outcomes import DrillResult
 from raftfleet.commands.validate.record import Attempt
 from raftfleet.commands.validate.result import attempt_result
 from raftfleet.commands.validate.wording import remarks
+from raftfleet.domain.log_rules import LineBurst
 from raftfleet.journal import events as ev
 from raftfleet.judge.report.markdown import markdown
 from raftfleet.judge.report.terminal import Terminal
@@ -155,3 +156,22 @@ def test_a_remark_during_a_successful_start_is_not_quoted(level: str, count: int
     story.stop("n3").let(1).lines("n3", "cannot raise the limit: not permitted", level=level)
     del story.start("n3").let(5).stored["n3"]["key"]
     assert len(quoted(story.read().let(1).end().journal())) == count
+
+
+@pytest.mark.parametrize("is_readable", [True, False])
+def test_the_coordinator_explains_a_missing_election(is_readable: bool) -> None:
+    story = Story().running().drill("leader-moves").let(5).stop("n1")
+    old, new = (
+        ev.LogTally(
+            node="e1", rule="", level="WARN", target="", template=text, examples=(text,),
+            spells=(LineBurst(story.now + first, story.now + 30, 9),),
+        )
+        for text, first in (("permission denied", -4), ("database space exceeded", 3))
+    )  # fmt: skip
+    lines, problem = ((old, new), "") if is_readable else ((), "it does not exist")
+    story.let(120).record(ev.CoordinatorLogRead(member="e1", path="", lines=lines, problem=problem))
+    (drill,) = judge(story.end().journal()).drills
+    (warning,) = drill.of(Severity.WARNING)
+    assert "the DCS member e1" in warning.message
+    assert warning.message.endswith("space exceeded" if is_readable else problem)
+    assert warning.explains is is_readable
