@@ -242,7 +242,7 @@ class _Comparison:
                 yield not_compared(OBJECTS, text, node=node, effect=Effect.UNREADABLE)
         for kind in sorted(self._totalled):
             text = f"there are too many objects of the kind `{kind}`, so only their totals were compared"
-            yield not_compared(f"individual {plural(kind)}", text, "there are too many")
+            yield not_compared(f"individual {plural(kind)}", text, "there are too many", minor=True)
 
     def objects(self) -> Iterator[DataChange]:
         old_names, new_names = ({name for _, name in keys} for keys in (self._old, self._new))
@@ -265,7 +265,7 @@ class _Comparison:
         for (kind, measure, reason), names in gaps.items():
             subject = f"{measure} of {len(names):,} {plural(kind) if names[1:] else kind}"
             listed = ", ".join(names[:_NAMED]) + (" and others" if names[_NAMED:] else "")
-            yield not_compared(subject, f"{subject} ({listed}): {reason}", reason)
+            yield not_compared(subject, f"{subject} ({listed}): {reason}", reason, minor=True)
 
     def _would_be_listed(self, old: DataObject) -> bool:
         if not self._after.listed_by:
@@ -276,7 +276,7 @@ class _Comparison:
     def _unless_expected(self, old: DataObject, change: DataChange) -> DataChange:
         if self._given.wiped and change.effect is Effect.LOST:
             reason = "the drill wiped every node"
-            return not_compared(OBJECTS, f"{change.text}: {reason}", reason)
+            return not_compared(OBJECTS, f"{change.text}: {reason}", reason, minor=True)
         names = [old.name]
         while (entry := self._by_name.get(names[-1])) and entry.parent not in {"", *names}:
             names.append(entry.parent)
@@ -467,16 +467,18 @@ def not_compared(
     *,
     node: str = "",
     effect: Effect = Effect.NOT_COMPARED,
+    minor: bool = False,
 ) -> DataChange:
-    """Return a change that leaves the claim about ``subject`` open."""
-    return DataChange(effect, text, node, UnknownClaim(subject, reason or text, comparison=True))
+    """Return a change that leaves the claim about ``subject`` open. ``minor`` is that of the claim."""
+    claim = UnknownClaim(subject, reason or text, comparison=True, minor=minor)
+    return DataChange(effect, text, node, claim)
 
 
 def _claim(subject: str, evidence: Evidence, otherwise: str) -> Claim:
     return (
         Holds(subject, evidence)
         if evidence.count
-        else UnknownClaim(subject, otherwise, comparison=True)
+        else UnknownClaim(subject, otherwise, comparison=True, minor=True)
     )
 
 

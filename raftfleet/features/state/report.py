@@ -7,8 +7,7 @@ from raftfleet.domain.claims import Holds
 from raftfleet.domain.state.data_changes import Effect
 from raftfleet.judge.report.feature_report import FeatureReport
 from raftfleet.judge.report.rows import Place, ResultRow
-from raftfleet.judge.report.text import shortened
-from raftfleet.judge.verdict import DrillJudgement, Judgement, Verdict
+from raftfleet.judge.verdict import DrillJudgement, Judgement, Severity, Verdict
 from raftfleet.util.redaction import one_line
 lazy from raftfleet.judge.report.page.render import render_section
 lazy from raftfleet.judge.verdict.summary import DrillSummary
@@ -18,7 +17,6 @@ from .result import StateChanges, in_one_line
 __all__ = ["StateReport"]
 
 _UNKNOWN: Final = (Effect.UNREADABLE, Effect.NOT_COMPARED)
-_CAUSE: Final = 70
 _IN_PAGE: Final = 200
 
 
@@ -51,14 +49,14 @@ class StateReport(FeatureReport):
         """Yield the lines about any damage to nodes or replicas, and the line `state`."""
         result = drill.features[StateChanges]
         if degraded := result.texts(Effect.DEGRADED):
-            quoted = [f.message for f in drill.look_at if f.explains and f.node in result.down]
-            text = in_one_line([degraded[0], *(result.errors or quoted)[:1], *degraded[1:]], 2)
+            violations = [f for f in drill.look_at if f.severity is Severity.VIOLATION]
+            cause = violations[0].message if violations else ""  # it precedes this line
+            errors = [error for error in result.errors if error.partition(": ")[2] not in cause]
+            text = in_one_line([degraded[0], *errors[:1], *degraded[1:]], 2)
             way_back = _way_back(result)
-            is_loss = any(first.check == "writes-survive" for first in drill.look_at[:1])
-            if is_loss:  # rebuilding a replica could delete the last copy
+            # Rebuilding a replica could delete the last copy.
+            if any(finding.check in {"writes-survive", "split-brain"} for finding in violations):
                 way_back = f"first copy the data of every node. Then {way_back}"
-            if is_loss or any(f.broken for f in drill.look_at):  # this row precedes that cause
-                text = f"{shortened(drill.look_at[0].message, _CAUSE)}; {text}"
             label = "left down" if result.down else "degraded"
             yield ResultRow(label, one_line(text), Verdict.FAIL, urgent=True, place=Place.DAMAGE)
             yield ResultRow(

@@ -50,10 +50,12 @@ class StateChanges(FeatureResult, frozen=True):
         """Compare the states of one drill."""
         if not (states := first_and_last(drill)):
             if drill.of(StateRecorded):
-                claim = _not_compared("it was not recorded at the end")
-                return cls(outcomes=(replace(claim, minor=drill.drill.leaves == "down"),))
+                is_minor = drill.drill.leaves == "down" or bool(drill.cut)
+                return cls(
+                    outcomes=(_not_compared("it was not recorded at the end", minor=is_minor),)
+                )
             # The drill did not begin, or its release recorded no states.
-            return cls(outcomes=(replace(_not_compared("it was not recorded"), minor=True),))
+            return cls(outcomes=(_not_compared("it was not recorded"),))
         (before, after), kind = states, drill.drill.run_kind
         gates = [state for state in drill.of(StateRecorded) if state.moment is Moment.GATE]
         texts = [difference.text for difference in causes(before.state, after.state)]
@@ -63,7 +65,7 @@ class StateChanges(FeatureResult, frozen=True):
         ]
         changes, claims = compare_states(before, after, kind)
         if not before.compares:
-            claims = [_not_compared("`raft_compare_state` is false")]
+            claims = [_not_compared("`raft_compare_state` is false", minor=False)]
         elif before.data == after.data == DataState():
             claims = [_not_compared("no health checks or objects were reported")]
         return cls(
@@ -126,8 +128,8 @@ class StateChanges(FeatureResult, frozen=True):
         return next(iter([*(change.text for change in self.stopped_by), *damage]), "")
 
 
-def _not_compared(reason: str) -> UnknownClaim:
-    return UnknownClaim(WHOLE_STATE, reason, comparison=True)
+def _not_compared(reason: str, *, minor: bool = True) -> UnknownClaim:
+    return UnknownClaim(WHOLE_STATE, reason, comparison=True, minor=minor)
 
 
 def _last_error(drill: DrillFacts, node: str, until: float) -> str:

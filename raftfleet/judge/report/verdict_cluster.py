@@ -17,7 +17,9 @@ CLUSTER: Final = "cluster"
 _SYMPTOM: Final = 90
 
 
-def cluster_rows(state: FinalState | None, *, in_series: bool = False) -> list[ResultRow]:
+def cluster_rows(
+    state: FinalState | None, *, in_series: bool = False, with_symptom: bool = True
+) -> list[ResultRow]:
     """Return the line for a run with drills. It is urgent if the user has to restore the cluster."""
     if state and state.is_running:
         text = "the run is STILL IN PROGRESS, so these results are not final"
@@ -30,7 +32,7 @@ def cluster_rows(state: FinalState | None, *, in_series: bool = False) -> list[R
         ]
     if state is None or state.is_observed_only:
         return []
-    health, verdict = _health(state)
+    health, verdict = _health(state, with_symptom=with_symptom)
     commands = " and ".join(f"`{command}`" for command in state.next_commands)
     if state.removes_hosts and (state.is_left_down or state.active_faults):
         faults = "the demo ends by removing its hosts"
@@ -55,17 +57,19 @@ def _named(state: FinalState) -> str:
     return " and ".join(f"the {fault}" for fault in state.active_faults)
 
 
-def _health(state: FinalState) -> tuple[str, Verdict]:
+def _health(state: FinalState, *, with_symptom: bool) -> tuple[str, Verdict]:
     name, health = state.cluster or "the cluster", state.health
     if state.condition is Condition.DOWN:
         return f"{name} is DOWN as planned", Verdict.INCONCLUSIVE
     if isinstance(health, Violated):
-        return f"{name} is NOT healthy: {shortened(health.problem, _SYMPTOM)}", Verdict.FAIL
+        symptom = f": {shortened(health.problem, _SYMPTOM)}" * with_symptom
+        return f"{name} is NOT healthy{symptom}", Verdict.FAIL
     if isinstance(health, UnknownClaim):
         reason = shortened(health.reason, _SYMPTOM)
         return f"the health of {name} is unknown: {reason}", Verdict.INCONCLUSIVE
     if state.damage:
-        return f"{name} is up, but {shortened(state.damage, _SYMPTOM)}", Verdict.FAIL
+        damage = shortened(state.damage, _SYMPTOM) if with_symptom else "degraded"
+        return f"{name} is up, but {damage}", Verdict.FAIL
     if state.condition is Condition.UP:
         return f"{name} is up and its nodes agree", Verdict.INCONCLUSIVE
     leader = f", leader {state.leader}" if state.leader else ""

@@ -112,7 +112,9 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         answers.insert(0, ResultRow("stopped", one_line(summary.failed_fast), Verdict.INCONCLUSIVE))
     scope = ResultRow("measured", scope_text(whole.features.scope))
     rows = [
-        *cluster_rows(summary.final),
+        *cluster_rows(
+            summary.final, with_symptom=not any(row.about == "way back" for row in answers)
+        ),
         *_known_defects(summary),
         *not_run_rows(summary),
         *_simulated(summary),

@@ -139,7 +139,12 @@ def show_verdict_screen(
     if (
         several or summary.failed_fast
     ):  # the table repeats these lines, or the cause needs the space
-        answers = [row for row in answers if not row.minor or (several and _reports_loss(row))]
+        kept = "outage" if summary.whole.features.contribution.application_outage else ""
+        answers = [
+            row
+            for row in answers
+            if not row.minor or row.about == kept or (several and _reports_loss(row))
+        ]
     report = [ResultRow("report", str(_report(folder)))] if folder else []
     shares_screen = progress and not several and summary.whole.verdict is Verdict.PASS
     again = [] if shares_screen or summary.broken_nodes else _again(summary.argv, details, _COMMAND)

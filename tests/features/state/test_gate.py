@@ -7,6 +7,7 @@ import pytest
 
 from raftfleet.cluster.recovery.deadline import Recovery
 from raftfleet.domain.audit import AuditFinding
+from raftfleet.domain.claims import unknowns
 from raftfleet.domain.state.user_data import DataObject, DataState
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import TaskError, UnfinishedRecovery
@@ -18,6 +19,7 @@ from raftfleet.journal.events import ClusterGeneration
 from raftfleet.journal.history_events import StateRecorded
 from raftfleet.journal.progress import Progress
 from raftfleet.judge.report.table_cells import table_cells
+from raftfleet.judge.report.unknown_claims import describe_unknowns
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import Severity, Verdict, judge
 from raftfleet.testing.journal import Story
@@ -201,7 +203,7 @@ def test_a_wipe_of_every_node_is_no_loss(drill) -> None:
     drill.readings = [state()]
     drill.gate.before_fault(["n2"])
     assert drill.end() is Verdict.PASS
-    assert "your objects (the drill wiped every node)" in drill.rows["unknown"]
+    assert "the drill wiped every node" in describe_unknowns(unknowns(drill.summary.whole.claims))
 
 
 def test_a_node_that_is_left_down_fails_a_drill_without_other_checks(drill) -> None:
@@ -231,8 +233,9 @@ def test_the_state_is_as_before_only_if_all_of_it_was_compared(
         drill.gate.begin()
         drill.readings = [after]
         assert drill.end() is Verdict.PASS
-    is_inherent = unknown.startswith("item counts")  # only the details list it
-    assert (unknown in drill.rows.get("unknown", "")) != is_inherent
+    assert unknown in describe_unknowns(unknowns(drill.summary.whole.claims))
+    is_actionable = not compares  # only the details list the other claims
+    assert ("not compared" in drill.rows.get("unknown", "")) == is_actionable
     assert ("as before" in drill.rows.get("state", "")) == (not unknown)
 
 

@@ -5,6 +5,7 @@ import xml.etree.ElementTree as ET
 from itertools import permutations
 
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.commands.validate.record import Attempt
 from raftfleet.commands.validate.result import attempt_result
@@ -13,6 +14,7 @@ from raftfleet.judge.report import Terminal, junit_xml, show_end
 from raftfleet.judge.report.markdown import escaped, markdown
 from raftfleet.judge.report.page import run_page
 from raftfleet.judge.report.summary_json import judgement_json
+from raftfleet.judge.report.verdict_screen import show_verdict_screen
 from raftfleet.judge.verdict import Finding, Severity, judge
 from raftfleet.judge.verdict.causes import cause_first
 from raftfleet.testing.journal import Story
@@ -31,7 +33,7 @@ def violation(check: str, node: str | None = None, t: float | None = None) -> Fi
     [
         ("redis-sentinel-in-tilt", "no leader was elected", "Failed to resolve hostname 'kv-a'"),
         ("galera-second-cluster", "10.77.247.11 formed a second cluster", ""),
-        ("patroni-split-brain", "10.77.67.11 acknowledged 113 writes after", ""),
+        ("patroni-split-brain", "10.77.62.13 acknowledged 316 writes after", ""),
     ],
 )
 def test_every_output_leads_with_the_cause(name: str, cause: str, log: str) -> None:
@@ -48,6 +50,26 @@ def test_every_output_leads_with_the_cause(name: str, cause: str, log: str) -> N
     assert cause in next(ET.fromstring(junit_xml(journal)).iter("failure")).attrib["message"]
     assert attempt_result(journal, Attempt()).reason.startswith(cause)
     assert cause in run_page(judgement, journal).partition("<section>")[2].partition("<dl")[0]
+
+
+def test_a_diverged_replica_is_described_once_below_the_cause() -> None:
+    journal, screen = load(JOURNALS / "patroni-split-brain-fail.jsonl.xz"), io.StringIO()
+    show_end(judge(journal), journal, None, Terminal(screen, colour=False))
+    lines = screen.getvalue().strip().splitlines()
+    labels = [line[:10].strip() for line in lines[1:] if line[0] != " "]
+    assert labels[:4] == ["failed", "degraded", "way back", "cluster"]
+    assert "way back  first copy the data of every node" in screen.getvalue()
+    assert "is NOT healthy; no fault is active" in screen.getvalue()
+    assert len(lines) <= 23
+
+
+def test_the_outage_of_the_application_is_shown_after_fail_fast() -> None:
+    summary, screen = (
+        judge(load(JOURNALS / "galera-second-cluster-fail.jsonl.xz")).summary,
+        io.StringIO(),
+    )
+    show_verdict_screen(Terminal(screen, colour=False), replace(summary, failed_fast="ended"), None)
+    assert "s for the application" in screen.getvalue()
 
 
 def test_unrelated_violations_have_one_order_whichever_was_found_first() -> None:

@@ -171,7 +171,7 @@ def test_the_coordinator_explains_a_missing_election(is_readable: bool) -> None:
     lines, problem = ((old, new), "") if is_readable else ((), "it does not exist")
     story.let(120).record(ev.CoordinatorLogRead(member="e1", path="", lines=lines, problem=problem))
     (drill,) = judge(story.end().journal()).drills
-    (warning,) = drill.of(Severity.WARNING)
+    (warning,) = (finding for finding in drill.findings if finding.check == "logs-clean")
     assert "the DCS member e1" in warning.message
     assert warning.message.endswith("space exceeded" if is_readable else problem)
     assert warning.explains is is_readable

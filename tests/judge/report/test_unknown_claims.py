@@ -61,15 +61,14 @@ def test_a_healthy_crash_has_no_such_line(name: str) -> None:
     assert "unknown" not in lines(stored(name))
 
 
-def test_every_report_names_an_unknown_claim_and_the_drill_still_passes() -> None:
+def test_only_the_details_name_a_claim_on_which_the_user_cannot_act() -> None:
     story = good()
     story.record(ev.ReadMissed(node="n1", what="digest", reason="too large", round=1))
     journal = story.end().journal()
     judgement, text = judge(journal), "not compared: hashes (too large)"
     assert judgement.verdict is Verdict.PASS
-    assert text in markdown(judgement.summary)
-    assert text in run_page(judgement, journal)
-    assert ET.fromstring(junit_xml(journal)).findall(".//testcase[@name='hashes']/skipped")
+    assert text not in markdown(judgement.summary)
+    assert "too large" in run_page(judgement, journal)
     claims = judgement_json(judgement)["drills"][0]["claims"]
     assert {
         "subject": "hashes",
@@ -77,6 +76,14 @@ def test_every_report_names_an_unknown_claim_and_the_drill_still_passes() -> Non
         "message": "not compared: too large",
     } in claims
     assert {"subject": "stores-equal", "outcome": "holds", "evidence": "3 replicas"} in claims
+
+
+def test_every_report_names_a_claim_that_the_drill_should_have_tested() -> None:
+    journal = good().let(1).write("late", "1", via="n2").end().journal()
+    judgement, text = judge(journal), "not tested: the last writes"
+    assert text in markdown(judgement.summary)
+    assert text in run_page(judgement, journal)
+    assert ET.fromstring(junit_xml(journal)).findall(".//testcase[@name='the last writes']/skipped")
 
 
 def test_no_loss_is_reported_only_for_verified_writes() -> None:
