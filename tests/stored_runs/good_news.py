@@ -66,8 +66,10 @@ def _counted_losses(shown, journal) -> Iterator[str]:
 
 def _bounds_of_losses(shown, journal) -> Iterator[str]:
     """A client's lost writes pass only within the user's bound, the product's or the default."""
-    promises = [p for e in journal.of(ev.ClusterDescribed) for p in (e.may_lose, e.may_forget) if p]
-    if shown.exit_code or any(promise.seconds is not None for promise in promises):
+    has_lost_power = any(fault.kind == "power-off" for fault in journal.of(ev.FaultIntent))
+    clusters = journal.of(ev.ClusterDescribed)
+    allowed = [cluster.may_forget if has_lost_power else cluster.may_lose for cluster in clusters]
+    if shown.exit_code or any(loss and loss.seconds is not None for loss in allowed):
         return
     for drill, started in zip(shown.result.drills, journal.of(ev.DrillStarted), strict=True):
         bound = started.budget["data_loss"] if "data_loss" in started.stated else _DEFAULT_LOSS
@@ -95,14 +97,17 @@ def _timings(shown, journal) -> Iterator[str]:
     for run in shown.history:
         for sample in (s for s in run.samples if Point(run, s).seconds < s.hi):
             yield f"the history understates the {sample.measure}"
+    whole = shown.result.whole
+    for name, ranges in (
+        ("failover", [failover.elected for failover in whole.failovers]),
+        ("exit_latency", [exit_.latency for exit_ in whole.exits if exit_.latency]),
+    ):
+        if not {s.value for s in shown.metric(f"{name}_seconds")} <= {r.hi for r in ranges}:
+            yield f"a metric understates the {name}"
     if shown.history[1:] or not shown.history:
         return
     exported = {s.labels[-2:]: s.value for s in shown.metric("drill_run_timing_seconds")}
     for (measure, kind), seconds in exported.items():
-        gauges = [sample.value for sample in shown.metric(f"{measure}_last_seconds")]
-        is_single = len(gauges) == 1 == sum(other == measure for other, _ in exported)
-        if is_single and measure != "outage" and gauges[0] < seconds - 1e-6:
-            yield f"the metrics and the history have different values for the {measure}"
         endpoint = kind.removeprefix("endpoint ").removesuffix(", no failover")
         if measure == "outage" and seconds < longest_failure(journal, endpoint) - 1e-6:
             yield f"the outage of {kind} is stored as only {seconds} s"

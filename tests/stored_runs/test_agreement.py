@@ -34,6 +34,7 @@ from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import judge
 from raftfleet.judge.verdict.series import SeriesRun
 from tests.stored_runs.comparison import REPOSITORY, journals_in
+from tests.stored_runs.good_news import contradictions
 from tests.stored_runs.results import load
 
 FILES = {str(f.relative_to(REPOSITORY / "tests")): f for f in journals_in(REPOSITORY / "tests")}
@@ -60,7 +61,7 @@ class Outputs:
         judgement = judge(journal)
         for module in (junit, validation):  # each would judge the journal again
             monkeypatch.setattr(module, "judge", lambda _: judgement)
-        self.result = judgement.summary
+        self.result, self.exit_code = judgement.summary, judgement.exit_code
         self.rows = {row.about: row for row in result_rows(self.result)}
         show_end(judgement, journal, None, Terminal(paper := io.StringIO(), colour=False))
         self.screen = words(paper.getvalue())
@@ -206,9 +207,12 @@ def assert_agreement(shown: Outputs) -> None:
 
 
 @pytest.mark.parametrize("name", FILES)
-def test_the_outputs_of_a_stored_run_agree(name, tmp_path, monkeypatch) -> None:
+def test_the_outputs_of_a_stored_run_agree_and_have_no_false_good_news(
+    name, tmp_path, monkeypatch
+) -> None:
     if (journal := load(FILES[name])).spans:
-        assert_agreement(Outputs(journal, tmp_path, monkeypatch))
+        assert_agreement(shown := Outputs(journal, tmp_path, monkeypatch))
+        assert contradictions(shown, journal) == []
     else:
         assert not judge(journal).drills
 
