@@ -59,7 +59,7 @@ class DrillPath(Participant):
         try:
             yield ""
         finally:
-            polls.cancel()
+            polls.stop(_PERIOD)
 
     def _wait(self, condition: Callable[[], bool], timeout: float) -> None:
         wait_until(condition, timeout, _PERIOD / 8, self._clock, self._stop)
