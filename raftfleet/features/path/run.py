@@ -22,6 +22,7 @@ __all__ = ["PathRun"]
 
 _PERIOD: Final = 0.4
 _FIRST_READING: Final = 5.0
+_LEAST_WAIT: Final = 10.0
 
 
 class PathRun(FeatureRun):
@@ -110,6 +111,9 @@ class DrillPath(Participant):
             )
 
         if unavailable():
+            # The time in which the clients were awaited counts too.
+            now, faults = self._clock.monotonic(), self._recorder.cluster_state.faults.values()
+            timeout = max(_LEAST_WAIT, timeout - now + max((f.t for f in faults), default=now))
             # The check decides whether the wait was in vain.
             with self._recorder.waiting(f"the virtual address to work without {without}", timeout):
                 self._wait(lambda: not unavailable(), timeout)
