@@ -37,6 +37,7 @@ all:
 
 
 SKIPPED = {
+    "lose-proxy": "Stop each proxy that has a standby, and start it again",
     "store-quorum-loss": "Stop a majority of the DCS members for 60 s",
     "replace-member": "Check that follower can be removed and added back",
     "member-change": "Check that follower can be removed and added back",

@@ -21,6 +21,8 @@ __all__ = ["ClientPaths", "Holding", "PathFailure", "ProxyLoss"]
 
 _STALLED: Final = 15.0
 """A shorter silence of the application does not show that it was awaited in vain."""
+_PROVEN: Final = 5.0
+"""This many seconds of it have to be certain. raftfleet's own writes can make the rest ambiguous."""
 _HANDOVER: Final = 3.0
 """Two hosts can have an address for this many seconds while it moves."""
 
@@ -151,7 +153,10 @@ def _stalled(drill: DrillFacts, wait: PathAwaited) -> str:
     if not wait.without and drill.result(ApplicationClients).silences:
         return "the application"
     if (objects := _objects(drill)) and all(
-        any(gap.start.hi <= wait.t - _STALLED and wait.t <= gap.end.hi for gap in each.gaps)
+        any(
+            gap.start.lo <= wait.t - _STALLED and wait.t <= gap.end.hi and gap.length.lo >= _PROVEN
+            for gap in each.gaps
+        )
         for each in objects
     ):
         return "the application"

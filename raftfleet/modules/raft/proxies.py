@@ -21,8 +21,11 @@ NO_STANDBY: Final = Reason(
 )
 
 
-def fail_proxies(control: TaskControl, context: ModuleContext) -> Result:
-    """Fail each hop until the application works without it. A hop without a failover ends the task."""
+def fail_proxies(control: TaskControl, context: ModuleContext) -> Result | None:
+    """Stop each hop until the application works without it. Return None if no hop has a standby.
+
+    A hop that does not fail over ends the task.
+    """
     if not (control.undoes_faults or context.check_mode) or control.limit is not None:
         raise TaskError(
             f"`node: {PROXIES}` is allowed only in a drill that undoes its faults, and without `--limit`",
@@ -44,8 +47,7 @@ def fail_proxies(control: TaskControl, context: ModuleContext) -> Result:
         if control.other_clusters.is_real:
             control.path.refresh()  # the address has moved to a standby, which is tested next
     if not failed:
-        control.declare_inconclusive(NO_STANDBY)
-        return Result(Status.SKIPPED, NO_STANDBY, {"proxies": []})
+        return None
     hosts = tuple(dict.fromkeys(hop.host for hop in failed))
     return Result(Status.CHANGED, values={"proxies": [hop.title for hop in failed]}, acted_on=hosts)
 

@@ -8,12 +8,12 @@ from raftfleet.errors import PrerequisiteError, UnreachableError
 from raftfleet.faults import Stop, inject
 from raftfleet.faults.stop_quorum import stop_together, voters_to_stop_together
 from raftfleet.playbook.module import Argument, ModuleContext, Result, Status
-from raftfleet.util.reasons import FaultSkipped
+from raftfleet.util.reasons import Cause, FaultSkipped
 lazy from raftfleet.faults.across_clusters import AcrossClusters
 
 from .fault_module import fault_arguments
 from .host_wide import HostWideModule
-from .proxies import PROXIES, fail_proxies
+from .proxies import NO_STANDBY, PROXIES, fail_proxies
 
 __all__ = ["RaftStop"]
 
@@ -64,7 +64,7 @@ class RaftStop(HostWideModule):
     ) -> Result:
         """Stop the selected nodes, or the proxies."""
         if arguments["node"] == PROXIES and PROXIES not in view.nodes:
-            return fail_proxies(self.control, context)
+            return fail_proxies(self.control, context) or self.skipped(NO_STANDBY, Cause.INHERENT)
         return super().inject_fault(view, arguments, context)
 
     def inject_across_clusters(self, fault: AcrossClusters, arguments: Mapping[str, Any]) -> bool:

@@ -24,7 +24,6 @@ from raftfleet.drills.plan.other_clusters import DryRunOtherClusters
 from raftfleet.faults import Partition, undo
 from raftfleet.faults.across_clusters import AcrossClusters
 from raftfleet.modules.raft.proxies import fail_proxies
-from raftfleet.playbook.module import Status
 from raftfleet.project.client_path import client_path
 from raftfleet.systems import system_named
 from raftfleet.workload.participants import Participant, Participants
@@ -175,11 +174,6 @@ def test_the_drill_follows_the_address_until_a_hop_does_not_fail_over(
 
     control.writes.participants = Participants([Application()])
     context: Any = SimpleNamespace(check_mode=False, progress=lambda _: None)
-    assert fail_proxies(control, context).values["proxies"] == expected
+    assert (result := fail_proxies(control, context))
+    assert result.values["proxies"] == expected
     assert control.host_faults.nodes_with("lose-proxy") == ()
-
-
-def test_without_a_standby_the_drill_is_inconclusive() -> None:
-    control, context = planned(read(programs="PgBouncer")), SimpleNamespace(check_mode=False)
-    assert fail_proxies(control, context).status is Status.SKIPPED  # type: ignore[arg-type]
-    assert "standby" in control.model.inconclusive_reasons[0]
