@@ -96,7 +96,14 @@ def client_path(
         hop: [a for a in holders if _accepts(hop, a, used.get(a, set()), routes)] for hop in hops
     }
 
+    # If every host has an address of its own, these are probably static aliases.
+    has_aliases = len(held) > 1 and {*held} == {
+        at[0] for a, at in holders.items() if used.get(a) and a not in configured
+    }
+
     def leads_to(address: str) -> LeadsTo:
+        if has_aliases and address not in configured:
+            return LeadsTo.UNKNOWN
         proxies = [hop for hop in hops if hop.ports and address in accepted[hop]]
         if not all(hop.is_local for hop in proxies):
             return LeadsTo.PROXY

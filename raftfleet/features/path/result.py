@@ -192,10 +192,17 @@ def _problem(drill: DrillFacts, found: PathFound, address: str, wait: PathAwaite
     holders = _working_holders(drill, address, wait.t)
     if holders[1:]:
         return f"was on {' and '.join(holders)} at the same time"
-    is_direct = found.addresses[address] is LeadsTo.NODE and holders and wait.serving
+    is_direct = holders and wait.serving and _is_for_writes(drill, found, address)
     if is_direct and {*found.hosts[holders[0]]}.isdisjoint(wait.serving):
         return f"stayed on {holders[0]}, although only {', '.join(wait.serving)} accepted writes"
     return ""
+
+
+def _is_for_writes(drill: DrillFacts, found: PathFound, address: str) -> bool:
+    """Return whether an address leads to its own host's node, which accepted writes at first."""
+    leaders = {census.leader for census in drill.result(ApplicationClients).found} - {""}
+    first = (found.hosts[h.host] for h in _holdings(drill, address) if h.is_initial)
+    return found.addresses[address] is LeadsTo.NODE and leaders <= set[str]().union(*first)
 
 
 def _proxy_loss(drill: DrillFacts, wait: PathAwaited) -> ProxyLoss:

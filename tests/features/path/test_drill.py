@@ -29,9 +29,11 @@ VIP, PROXY = "192.0.2.200", "HAProxy on n1"
 class Drill:
     """The address begins on n1. ``writes`` is None if no application runs."""
 
-    def __init__(self, leads_to: LeadsTo = LeadsTo.PROXY, *, writes: bool | None = True) -> None:
+    def __init__(
+        self, leads_to: LeadsTo = LeadsTo.PROXY, *, writes: bool | None = True, leader: str = "n1"
+    ) -> None:
         self.story, self.writes = Story().running().drill("terms-monotonic"), writes
-        self.story.record(ClientsFound())
+        self.story.record(ClientsFound(leader=leader))
         self.let(5).story.record(WriteCounters())
         hosts = {node: (node,) for node in self.story.nodes}
         self.found = PathFound(addresses={VIP: leads_to}, hosts=hosts)
@@ -134,6 +136,8 @@ def test_only_an_address_without_a_proxy_has_to_follow_the_leader(leads_to: Lead
     expected = violation("stayed on n1, although only n2 accepted writes")
     journal = Drill(leads_to).fault("partition").end(serving=("n2",))
     assert findings(journal) == expected * (leads_to is LeadsTo.NODE)
+    for_reads = Drill(leads_to, leader="n3").fault("partition").end(serving=("n2",))
+    assert findings(for_reads) == []
 
 
 def test_an_unused_address_is_virtual_only_if_it_moves() -> None:

@@ -105,6 +105,11 @@ def test_only_a_hop_with_clients_and_a_standby_is_stopped(layout, leads_to, hops
     assert (path.addresses, redundant(path)) == ({VIP: leads_to}, hops)
 
 
+def test_an_alias_on_every_host_is_not_taken_for_a_virtual_address() -> None:
+    held: Any = {name: {f"{at}0": {5432}} for name, at in NODES.items()}
+    assert {*client_path({}, Network([], []), held, {5432}).addresses.values()} == {"unknown"}
+
+
 def test_only_the_listeners_that_accept_clients_are_followed() -> None:
     assert read().proxies[:2] == (
         Proxy("HAProxy", "n1", VIP, 5000),
