@@ -20,7 +20,7 @@ __all__ = ["PATH_FAILS_OVER"]
 _NAME: Final = "path-fails-over"
 _HINT: Final = (
     "check that the tool that moves the address, such as keepalived or vip-manager, runs on the "
-    "other hosts, and read its log there"
+    "other hosts, and read its log there. List a host without a node in `raft_proxy_hosts`"
 )
 _HINT_SCRIPT: Final = (
     "make the address follow the proxy. In keepalived, the `track_script` has to fail while the proxy "

@@ -9,12 +9,11 @@ __all__ = ["AddressesHeld", "PathAwaited", "PathFound"]
 class PathFound(Event, frozen=True, kw_only=True, tag="path.found"):
     """The addresses that can be virtual, each with what it leads to.
 
-    ``hosts`` has the nodes on each observed host. ``managed`` are the addresses of keepalived.
+    ``hosts`` has the nodes on each observed host.
     """
 
     addresses: dict[str, LeadsTo]
     hosts: dict[str, tuple[str, ...]]
-    managed: tuple[str, ...] = ()
 
 
 class AddressesHeld(Event, frozen=True, kw_only=True, tag="path.addresses"):

@@ -86,11 +86,11 @@ class ClientPaths(FeatureResult, frozen=True):
         """Derive the result from the events of one drill."""
         found = next(iter(drill.of(PathFound)), PathFound(addresses={}, hosts={}))
         holdings = {address: [*_holdings(drill, address)] for address in found.addresses}
-        # An additional address that is unused and stays on its host is not a virtual one.
+        # An unused address is virtual only if it moves. One that was never seen is on another host.
         addresses = [
             address
             for address, leads_to in found.addresses.items()
-            if leads_to is not LeadsTo.UNKNOWN or len({h.host for h in holdings[address]}) > 1
+            if len({h.host for h in holdings[address]}) > (leads_to is LeadsTo.UNKNOWN)
         ]
         waits = drill.of(PathAwaited)
         return cls(

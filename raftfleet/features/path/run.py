@@ -41,6 +41,7 @@ class DrillPath(Participant):
         self._control, self._stop = control, stop
         self._recorder, self._clock = control.recorder, control.cluster.clock
         self._found = PathFound(addresses={}, hosts={})
+        self._awaited: list[str] = []
         self._held: dict[str, AddressesHeld] = {}
 
     @contextmanager
@@ -52,11 +53,14 @@ class DrillPath(Participant):
             managed = {a for hop in path.hops if hop.product == KEEPALIVED for a in hop.addresses}
             hosts = {name: host.nodes for name, host in path.hosts.items()}
             self._found = self._recorder.record(
-                PathFound(addresses={**path.addresses}, hosts=hosts, managed=(*sorted(managed),))
+                PathFound(addresses={**path.addresses}, hosts=hosts)
             )
             for host in path.hosts.values():
                 polls.start(self._poll, host, polls)
             self._wait(lambda: len(self._held) == len(hosts), _FIRST_READING)
+            held = {a for reading in self._held.copy().values() for a in reading.addresses or ()}
+            proxied = {a for a in path.addresses if path.addresses[a] is LeadsTo.PROXY}
+            self._awaited = sorted(held & (managed | proxied))
         try:
             yield ""
         finally:
@@ -97,16 +101,13 @@ class DrillPath(Participant):
         return self._await(proxy, tuple(sorted(addresses)))
 
     def _await(self, without: str, of_proxy: tuple[str, ...] | None = None) -> str:
-        found, timeout = self._found, self._control.cluster.settings.wait_timeout
-        awaited = [
-            a for a, to in found.addresses.items() if to is LeadsTo.PROXY or a in found.managed
-        ]
+        timeout = self._control.cluster.settings.wait_timeout
 
         def unavailable() -> tuple[str, ...]:
             held, faults = self._held.copy().values(), self._recorder.cluster_state.faults.values()
             return tuple(
                 address
-                for address in awaited
+                for address in self._awaited
                 if unavailability(address, held, faults, without * (address in (of_proxy or ())))
             )
 

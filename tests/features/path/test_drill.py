@@ -191,7 +191,7 @@ def test_a_proxy_stays_down_until_its_address_has_moved(moves_after: int, waited
         ),
     )
     participant = DrillPath(control, threading.Event())
-    participant._found = drill.found
+    participant._found, participant._awaited = drill.found, [VIP]
     participant._held["n1"] = AddressesHeld(host="n1", since=0, addresses=(VIP,))
     assert bool(participant.await_proxy_failover(PROXY)) == (moves_after > waited)
     assert story.now - began == pytest.approx(waited, abs=0.5)
