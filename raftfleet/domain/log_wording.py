@@ -44,7 +44,7 @@ _FAILURE: Final = re.compile(
 _LOST_CONNECTION: Final = re.compile(
     r"connection (?:\w+ )?(?:refused|reset|lost|closed)|broken pipe|no route to host|unreachable"
     r"|timed? ?out|deadline exceeded|\beof\b|send to peer failed|closed the socket"
-    r"|unable to connect|connection to .* failed"
+    r"|unable to connect|connection to .* failed|error sending"
 )
 _EXIT_NOTICE: Final = re.compile(
     r"(?:unexpected exception, )?(?:exiting|aborting|terminating|shutting down)"

@@ -30,6 +30,7 @@ from raftfleet.judge.report.run_list import run_rows
 from raftfleet.judge.report.summary_json import judgement_json
 from raftfleet.judge.report.table_cells import result_cells, table_cells, wide_table_cells
 from raftfleet.judge.report.text import duration_range, precise_range, seconds
+from raftfleet.judge.report.verdict_cluster import cluster_rows
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import judge
 from raftfleet.judge.verdict.series import SeriesRun
@@ -192,8 +193,10 @@ def assert_same_final_state(shown: Outputs) -> None:
     if final.is_observed_only:
         return
     line = shown.rows["cluster"].text
-    for text in (shown.screen, shown.markdown, shown.page, "".join(shown.suites)):
+    for text in (shown.screen, shown.markdown, shown.page):
         assert words(line) in text
+    line = cluster_rows(final)[0].text  # with the symptom, which no other line states here
+    assert words(line) in "".join(shown.suites)
     assert all(command in line for command in in_json["next_commands"])
     assert shown.attempt.to_restore == (line if final.next_commands else "")
 
