@@ -12,6 +12,7 @@ from raftfleet.systems.protocol import (
     Access,
     AccessError,
     Artifact,
+    CounterName,
     ExitTimes,
     Node,
     Problem,
@@ -37,7 +38,7 @@ from .program_version import SIMULATOR_NAME, program_name, program_version
 from .recommendations import tunable_settings
 from .settings import settings_of
 from .state import read_log, read_objects, user_tenants
-from .status import Leadership, read_health, read_status
+from .status import Leadership, accepted_messages, read_health, read_status
 from .store import delete_register, read_registers, set_register, stored_tenants
 from .timing import ERAS, UNKNOWN, VOTE_ORDER, era_name, era_of_version, exit_times_of, timing_of
 from .variables import DEFAULTS, PREFIX, check_certificates, home_of, read_variables
@@ -123,6 +124,10 @@ class RobustMQ(System):
         """Return the node's term, role, leader and log indexes for each of its Raft groups."""
         return read_status(at, self.admins.of(at), timeout=timeout)
 
+    def counted_writes(self, at: Access, *, timeout: float) -> Mapping[CounterName, int]:
+        """Return the number of MQTT messages that the node has accepted for each topic."""
+        return accepted_messages(at, timeout)
+
     def version(self, at: Access, *, timeout: float) -> str:
         """Return the version that is compiled into the node's binary."""
         return program_version(at, timeout=timeout)
@@ -159,6 +164,8 @@ class RobustMQ(System):
             timing_of(node)
         check_cluster(nodes)
         self._storage_nodes = sum(settings_of(node).has_role("engine") for node in nodes)
+        # The simulator accepts no messages.
+        self.counts_writes = any(n.variables.get(f"{PREFIX}binary") != SIMULATOR for n in nodes)
 
     def redact(self, text: bytes) -> bytes:
         """Mask the secrets in a RobustMQ log or configuration file, such as passwords and API tokens."""

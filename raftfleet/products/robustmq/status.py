@@ -15,8 +15,9 @@ from functools import lru_cache
 import msgspec
 
 from raftfleet.domain.values import GroupStatus, Role
-from raftfleet.systems.protocol import Access, AccessError, Answer
+from raftfleet.systems.protocol import Access, AccessError, Answer, CounterName
 from raftfleet.systems.queries import HttpQuery, Response
+from raftfleet.util.waiting import sleep
 
 from .grpcweb import HEADERS, SERVICE, NotGrpcError, frame, messages, string_field
 from .settings import settings_of
@@ -24,6 +25,7 @@ lazy from .admin import Admin
 
 __all__ = [
     "Leadership",
+    "accepted_messages",
     "cluster_status",
     "info_view",
     "metrics_view",
@@ -42,6 +44,11 @@ _ROLES = {
 _INDEX = re.compile(
     r'^raft_(last_log_index|last_applied)\{machine="([^"]+)"[^}]*\} (\d+)', re.MULTILINE
 )
+_WRITTEN = re.compile(
+    r'(?m)^topic_messages_written_total\{tenant="(.*?)",topic="(?!raftfleet-)(.*)"\} (\d+)$'
+)
+_BYTES_PER_SECOND = 1_000_000
+"""The page `/metrics` has series for each connection, so a long page is read less often."""
 
 
 class _LogId(msgspec.Struct, frozen=True):
@@ -269,17 +276,31 @@ def info_view(response: Answer, node_id: str) -> dict[str, GroupStatus] | None:
         return None
 
 
+def _page(response: Answer) -> str:
+    if response.status != 200:
+        raise AccessError(
+            f"the node's page /metrics returned HTTP status {response.status} instead of its Raft metrics"
+        )
+    return response.body.decode("utf-8", "replace")
+
+
+def accepted_messages(at: Access, timeout: float) -> dict[CounterName, int]:
+    """Return the node's count of the accepted MQTT messages of each topic, except raftfleet's."""
+    page = _page(at.request("http", "GET", "/metrics", timeout=timeout))
+    sleep(min(len(page) / _BYTES_PER_SECOND, timeout))
+    return {
+        topic if tenant == "default" else f"{tenant}/{topic}": int(count)
+        for tenant, topic, count in _WRITTEN.findall(page)
+    }
+
+
 def metrics_view(response: Answer) -> dict[str, GroupStatus]:
     """Return each Raft group's log indexes from a `/metrics` response.
 
     The values are up to a second old, and include neither term nor role.
     """
-    if response.status != 200:
-        raise AccessError(
-            f"the node's page /metrics returned HTTP status {response.status} instead of its Raft metrics"
-        )
     indices: dict[str, dict[str, int]] = {}
-    for name, group, number in _INDEX.findall(response.body.decode("utf-8", "replace")):
+    for name, group, number in _INDEX.findall(_page(response)):
         indices.setdefault(group, {})[name] = int(number)
     return {
         group: GroupStatus(

@@ -3,13 +3,20 @@
 import json
 from collections.abc import Callable
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from raftfleet.domain.values import GroupStatus, Role
 from raftfleet.products.robustmq.admin import Admin
 from raftfleet.products.robustmq.grpcweb import frame
-from raftfleet.products.robustmq.status import Leadership, info_view, metrics_view, read_status
+from raftfleet.products.robustmq.status import (
+    Leadership,
+    accepted_messages,
+    info_view,
+    metrics_view,
+    read_status,
+)
 from raftfleet.systems import AccessError
 from raftfleet.systems.protocol import Answer
 from raftfleet.systems.queries import Response
@@ -189,6 +196,19 @@ def test_metrics_give_indices_and_nothing_else_when_grpc_is_silent(
         "metadata_0": GroupStatus(last_log=151, last_applied=150),
         "offset_0": GroupStatus(last_log=7, last_applied=7),
     }
+
+
+def test_the_accepted_messages_are_counted_by_topic_without_raftfleets_own() -> None:
+    page = b"""# TYPE topic_messages_written counter
+topic_messages_written_total{tenant="default",topic="plant/1/readings"} 12
+topic_messages_written_total{tenant="shop",topic="orders"} 3
+topic_messages_written_total{tenant="default",topic="raftfleet-1a2b3c-e0-mqtt-0"} 90
+topic_messages_sent_total{tenant="default",topic="plant/1/readings"} 24
+"""
+    at = Mock(**{"request.side_effect": [Answer(200, {}, page), Answer(429, {}, b"")]})
+    assert accepted_messages(at, 1) == {"plant/1/readings": 12, "shop/orders": 3}
+    with pytest.raises(AccessError, match="429"):
+        accepted_messages(at, 1)
 
 
 def test_info_counts_for_the_node_whose_id_it_carries(recorded_answer: Recorded) -> None:
