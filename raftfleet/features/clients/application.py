@@ -17,6 +17,7 @@ __all__ = ["Application"]
 
 _PATIENCE: Final = 20.0
 """The seconds to wait for writes that can be missing without a failure of the drill."""
+_LONGEST_BACKOFF: Final = 60.0
 _LONGEST_BASELINE: Final = 10.0
 _FIRST_READING: Final = 5.0
 
@@ -73,7 +74,7 @@ class Application:
     def silent_without(self, part: str, is_unavailable: Callable[[], bool]) -> tuple[str, ...]:
         """Wait for writes while a node or a proxy is down, and return the objects that have none.
 
-        An application that writes nothing can be in a backoff, so it gets the recovery timeout once.
+        An application that writes nothing can be in a backoff, so it gets more time, but only once.
         It does not while a deposed node accepts writes, because each further second loses data.
         """
         if not ((counter := self._counter) and self.paces):
@@ -89,7 +90,7 @@ class Application:
             recent = counter.counts(since).by_node[part]
             return since > began + _PATIENCE and any(r.is_deposed and r.counts for r in recent)
 
-        timeout = _PATIENCE if self._missed else self._timeout
+        timeout = _PATIENCE if self._missed else min(self._timeout, _LONGEST_BACKOFF)
         with self._recorder.waiting(
             f"the application to write without {part}", timeout + _PATIENCE
         ):

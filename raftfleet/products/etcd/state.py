@@ -18,7 +18,7 @@ from raftfleet.systems.facts.unknown import UnknownFactError
 from raftfleet.util.prefixes import common_prefix
 lazy from raftfleet.systems.protocol import Access
 
-from .gateway import call
+from .gateway import Header, call
 from .leased_keys import read_leased_keys
 
 __all__ = ["read_key_space", "replicated_log"]
@@ -46,12 +46,8 @@ class _Key(msgspec.Struct, frozen=True):
     lease: int = 0
 
 
-class _Header(msgspec.Struct, frozen=True):
-    revision: int = 0
-
-
 class _Page(msgspec.Struct, frozen=True):
-    header: _Header
+    header: Header
     kvs: list[_Key] = []
     count: int = 0
 

@@ -336,7 +336,8 @@ def test_a_long_pause_after_an_error_is_not_blamed_on_the_failed_host(world: Wor
     assert drill.features[ApplicationClients].outage.lo <= seconds + 1
 
 
-def test_a_dead_application_delays_only_one_node_by_the_recovery_timeout(world: World) -> None:
+def test_a_dead_application_keeps_only_one_node_down_for_a_minute(world: World) -> None:
+    world.participant._application._timeout = 1800
     world.hidden["shop"] = lambda: int(not world.is_out(999))
     world.let(4)
     with world.participant.observing(lambda: None):
