@@ -145,8 +145,12 @@ CORRECTED_RANGES = {
         r"/endpoints/1/(counted_)?outage.*/[01] was|raftfleet_endpoint_outage"
     ),
     "kafka-messaging": re.compile(r"/timelines/0/groups/\d/(elected|agreed)/"),
+    "redis-switchover": re.compile(r"outage|/write_rate/|/junit/raftfleet.drill verdict"),
 }
-"""1.0.0 ignores a late acknowledgement before an outage, splits one at a late write, and inverts the times of a handover."""
+"""1.0.0 ignores a late acknowledgement before an outage, splits one at a late write, and inverts the times of a handover.
+
+It also lets a write that a former leader has lost end an outage.
+"""
 QUOTED_LINES = re.compile(r'check="logs-clean".*severity="warning"')
 LATE_STATUS = re.compile(r"gave no status response|responded slowly|check=.evidence")
 
