@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
+from typing import Final
 
 from raftfleet.cluster.consent import Disruption, quorum_loss
 from raftfleet.cluster.related.topology import Placement, by_cluster
@@ -18,6 +19,9 @@ from .silent_host import SilentHost
 from .stop import Stop
 
 __all__ = ["AcrossClusters"]
+
+_TAKEOVER: Final = 10.0
+"""A VRRP backup claims its address after three advertisement intervals, which are usually 1-3 s."""
 
 
 class AcrossClusters:
@@ -94,6 +98,11 @@ class AcrossClusters:
         if not self._inject(faults[::-1]):
             return False
         self._record("partition")
+        if not silent and self._control.path.get().addresses:
+            # The application keeps working until a partitioned backup has claimed the address.
+            self._control.waits.sleep_for(
+                _TAKEOVER, "the virtual address to react to the partition"
+            )
         return True
 
     def _selects(self, kind: str) -> bool:
