@@ -65,7 +65,7 @@ def _moves(holdings: Sequence[Holding]) -> str:
     if not gains and first == last:
         return f"stayed on {first}"
     parts = [
-        f"{'also ' * each.is_shared}on {each.host}"
+        f"{'on no host, then ' * each.was_vacant}{'also ' * each.is_shared}on {each.host}"
         + (f" {duration_range(each.delay)} after the fault" if each.delay else "")
         for each in gains
     ]

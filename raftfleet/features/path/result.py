@@ -34,6 +34,7 @@ class Holding(Record, frozen=True):
         end: When the host lost the address, or None if it had it until ``until``.
         delay: The time from the latest fault to ``start``, if the host gained it during the drill.
         is_shared: Whether another working host kept the address too.
+        was_vacant: Whether no host had the address for some time before ``start``.
     """
 
     address: str
@@ -44,6 +45,7 @@ class Holding(Record, frozen=True):
     is_initial: bool = False
     delay: Interval | None = None
     is_shared: bool = False
+    was_vacant: bool = False
 
 
 class PathFailure(Record, frozen=True):
@@ -123,6 +125,7 @@ def _holdings(drill: DrillFacts, address: str) -> Iterator[Holding]:
         later = (r for r in readings[index:] if r.host == reading.host)
         ends = (Interval(r.since, r.t) for r in later if address not in (r.addresses or ()))
         holders = _working_holders(drill, address, reading.t + _HANDOVER)
+        before = _readings(drill, reading.since - _HANDOVER)
         yield Holding(
             address,
             reading.host,
@@ -132,6 +135,7 @@ def _holdings(drill: DrillFacts, address: str) -> Iterator[Holding]:
             is_initial=not earlier,
             delay=_delay(drill, reading) if earlier else None,
             is_shared=reading.host in holders and len(holders) > 1,
+            was_vacant=bool(before) and not any(holders_of(address, before)),
         )
 
 

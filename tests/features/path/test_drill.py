@@ -121,6 +121,11 @@ def test_the_address_is_the_cause_only_if_the_application_does_not_write(
         assert findings(drill.end(writes=writes)) == ([] if writes else violation(problem))
 
 
+def test_the_time_without_a_holder_is_shown() -> None:
+    journal = Drill().fault("partition").has("n1", False).let(9).has("n2", True).end(writes=True)
+    assert "was on n1, then on no host, then on n2 " in row(journal, "address")
+
+
 def test_a_silent_host_that_keeps_its_copy_of_the_address_is_not_blamed() -> None:
     journal = Drill().fault("blackhole").has("n2", True).end()
     assert findings(journal) == []
