@@ -89,7 +89,7 @@ def test_every_group_fails_over_within_the_expected_range(drill: Drill) -> None:
     assert summary["verdict"] == "pass"
     assert summary["failovers"], "the leader led at least one group"
     for failover in summary["failovers"]:
-        lo, hi = failover["seconds_after_exit"]
+        _, hi = failover["seconds_after_exit"]
         low, high = failover["predicted"]
         assert failover["term"][1] > failover["term"][0]
         assert lo <= high
@@ -123,10 +123,10 @@ def test_the_exported_metrics_match_the_summary(drill: Drill, tmp_path: Path) ->
     failovers = drill.summary["failovers"]
     assert failovers
     for failover in failovers:
-        lo, hi = failover["seconds_after_exit"]
+        _, hi = failover["seconds_after_exit"]
         labels = {"drill": "a-remove", "group": failover["group"], "cause": "stop"}
         (last,) = of(written, "raftfleet_failover_last_seconds", **labels)
-        assert last == pytest.approx((lo + hi) / 2, abs=1e-5)
+        assert last == pytest.approx(hi, abs=1e-5)
     for kind in ("raftfleet.prom", "metrics.om"):
         assert (drill.run / kind).is_file()
     promtool("check", "metrics", stdin=file.read_bytes())

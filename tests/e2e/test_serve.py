@@ -238,7 +238,7 @@ def test_values_scraped_by_prometheus_match_the_journal(
             """Return whether the scraped value matches any finished run. Drills keep running."""
             value = query(_LAST.format(drill, group, cause))
             return any(
-                sum(failover["seconds_after_exit"]) / 2 == pytest.approx(value, abs=0.002)
+                failover["seconds_after_exit"][1] == pytest.approx(value, abs=0.002)
                 for run in re.findall(r"result=\S+ .*run=(\S+)", daemon.log())
                 for failover in cluster.summary(run)["failovers"]
                 if failover["group"] == group

@@ -23,7 +23,7 @@ def test_controller_stalls_do_not_shorten_an_outage_that_never_ended() -> None:
         endpoint.story.let(0.5)
         late = {"connection": "new", "key": "p-new-0", "outcome": "refused", "reason": "down"}
         endpoint.record(ev.EndpointWrite, intended=intended, sent=endpoint.story.now, **late)
-    assert result_of(endpoint.wait(*BOTH)).outage == (pytest.approx(27, abs=0.2), None)
+    assert result_of(endpoint.wait(*BOTH)).outage == (pytest.approx(29, abs=0.2), None)
 
 
 @pytest.mark.parametrize(("seconds", "client"), [(1, "app"), (20, "nodes")])

@@ -50,7 +50,7 @@ def test_a_fault_that_leaves_the_via_host_up_is_no_excuse(via: str, kind: str) -
 
 def test_failures_after_the_via_host_has_returned_count() -> None:
     app = fail_during(started("n3"), "partition", "n3").wait(*BOTH)
-    assert [finding.severity for finding in findings(app)] == [Severity.GAP, Severity.VIOLATION]
+    assert [finding.severity for finding in findings(app)] == [Severity.VIOLATION, Severity.GAP]
 
 
 @pytest.mark.parametrize(("via", "severity"), [("n3", Severity.GAP), ("n2", Severity.VIOLATION)])

@@ -88,7 +88,7 @@ def test_results_appear_at_the_time_of_measurement(tmp_path: Path) -> None:
         run = server.query("raftfleet_run_info", end)
     series = shown[key(**FAILOVER)]
     assert elected <= min(series) <= elected + 2
-    assert set(series.values()) == {failover.elected.middle}
+    assert set(series.values()) == {failover.elected.hi}
     assert key(**FAILOVER) in counted
     assert passed == {key(**DRILL, verdict="pass"): 1}
     assert run == {key(cluster="raft", run_id="told"): 1}

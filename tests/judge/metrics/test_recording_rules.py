@@ -63,12 +63,12 @@ class Totals:
         drills = [run.drill for run in self.nights]
         failovers = [failover for drill in drills for failover in drill.failovers]
         self.failovers = [
-            failover.elected.middle
+            failover.elected.hi
             for failover in failovers
             if failover.elected and failover.outcome is Outcome.ELECTED
         ]
         self.censored = sum(failover.outcome is Outcome.CENSORED for failover in failovers)
-        self.exits = [end.latency.middle for drill in drills for end in drill.exits if end.latency]
+        self.exits = [end.latency.hi for drill in drills for end in drill.exits if end.latency]
         self.outages = [
             outage.seconds
             for drill in drills

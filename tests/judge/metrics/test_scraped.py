@@ -53,7 +53,7 @@ scrape_configs:
                 return until(lambda: server.query(query, time.time()), query)
 
             assert ask('raftfleet_failover_last_seconds{cluster="raft"}') == {
-                frozenset(FAILOVER.items()): elected.middle
+                frozenset(FAILOVER.items()): elected.hi
             }
             assert ask("raftfleet_raft_term{job='run', node='n2'}") == {
                 frozenset({"cluster": "raft", "group": "data", "node": "n2"}.items()): 2
