@@ -89,7 +89,7 @@ def test_every_group_fails_over_within_the_expected_range(drill: Drill) -> None:
     assert summary["verdict"] == "pass"
     assert summary["failovers"], "the leader led at least one group"
     for failover in summary["failovers"]:
-        _, hi = failover["seconds_after_exit"]
+        lo, hi = failover["seconds_after_exit"]
         low, high = failover["predicted"]
         assert failover["term"][1] > failover["term"][0]
         assert lo <= high

@@ -107,7 +107,7 @@ def additional_addresses(transport: Transport) -> dict[str, bool]:
 
     Every tool adds a virtual address in that way. Raises `UnreachableError`.
     """
-    outcome = transport.run(Command(_LIST, label="list the addresses"), timeout=_TIMEOUT)
+    outcome = transport.run(Command(_LIST, label="ip address"), timeout=_TIMEOUT)
     if not outcome.ok:
         raise UnreachableError(f"{transport.host}: cannot list its addresses with `ip address`")
     lines = [words for words in map(str.split, outcome.out.splitlines()) if words[3:]]
