@@ -38,7 +38,7 @@ def unavailability(
     if not holders:
         return "was on no host"
     if {*holders} <= lost_hosts(faults):
-        return f"stayed on the lost host {', '.join(holders)}"
+        return f"stayed on the lost host{'s' * (len(holders) > 1)} {', '.join(holders)}"
     if proxy and {*holders} <= lost_hosts(faults, LOSE_PROXY):
         return f"stayed on {', '.join(holders)}, although {proxy} was down"
     return ""
