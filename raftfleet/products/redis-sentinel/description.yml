@@ -91,7 +91,7 @@ logs:
   harmless:
     # The steps of a failover that succeeds, and the end of a problem.
     - ^[+]([so]down master|new-epoch|try-failover|vote-for-leader|elected-leader|selected-slave|promoted-slave|switch-master)
-    - ^[+](failover-(state|end )|config-update-from|monitor)|^-([so]down|tilt)|^Next failover delay
+    - ^[+](failover-(state|end )|config-update-from|monitor)|^-([so]down|tilt)|^Next failover delay| voted for |^Executing user requested
     - ^WARNING|User requested shutdown|ready to exit|Sentinel ID|(Redis|Valkey) (is starting|version)|Configuration loaded
 
 stop: {signal: TERM, usually: 10}
