@@ -112,7 +112,8 @@ def _way_back(result: StateChanges) -> str:
         dict.fromkeys(c.node for c in result.changes if c.node and c.effect is Effect.DEGRADED)
     )
     if result.down:
-        return f"fix the cause on {nodes}, and start it. Stop no other node until then"
+        # No advice to start it: a Redis master that was left down would erase its replicas' data.
+        return f"find out why {nodes} stayed down, and stop no other node until it runs again"
     if nodes:
         return f"fix this error on {nodes}, and stop no other node until it is healthy and accepts writes"
     return (
