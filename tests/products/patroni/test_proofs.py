@@ -328,7 +328,8 @@ def test_a_new_primary_accepts_no_write_without_a_working_pooler(cluster: Cluste
         until(lambda: can_write(login), "a write with the current password")
 
         hosts.on(new, "systemctl disable -q pgbouncer")
-        assert critical() == {"proxy-not-started-at-boot": cluster.nodes(new)}
+        # The finding also names the host of HAProxy's transient unit.
+        assert critical() == {"proxy-not-started-at-boot": cluster.nodes(new, other)}
         hosts.on(new, BOOT_POOLER)
         assert not can_write(login)
         assert critical() == {"proxy-down": cluster.nodes(new)}
