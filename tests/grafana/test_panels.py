@@ -295,11 +295,11 @@ def test_a_first_run_is_shown_at_once_and_proves_no_trend(show: Show) -> None:
     overview, cluster, details = (
         show(uid, scrape_time(0) + 1) for uid in (OVERVIEW, CLUSTER, DETAILS)
     )
-    point = [scrape_time(0) - 60, f"1.29 s {report('20250101-orders-a-remove')}"]
+    point = [scrape_time(0) - 60, f"1.30 s {report('20250101-orders-a-remove')}"]
     assert overview["Failover time"]["orders"] == cluster["Failover time"]["stop-node"] == [point]
-    assert details["Failover by group"]["stop data stop-node"][0][1] == "1.29 s"
+    assert details["Failover by group"]["stop data stop-node"][0][1] == "1.30 s"
     assert (
-        "pass [green] | not audited [grey] | too few results [grey] | 1.29 s"
+        "pass [green] | not audited [grey] | too few results [grey] | 1.30 s"
         in cluster["Status"][1]
     )
     assert [overview[title] for title in TILES] == [
@@ -319,12 +319,12 @@ def test_the_overview_lists_the_worst_cluster_first(show: Show) -> None:
     assert [panels[title] for title in TILES] == 2 * ["1 [red]"] + 3 * ["1 [orange]"]
     assert without_links(panels["Clusters"]) == [
         "cluster | verdict | audit | trend | failover | limit | used | exit | limit | used | app outage | last run | product",
-        "payments | fail [red] | pass [green] | no regression [green] | 6.69 s | 5 s | 134% [red] | 1.33 s | 2 s | 66% | 12.5 s | 7 hours ago | patroni 4.0.5",
-        "secrets | pass [green] | critical finding [red] | no regression [green] | 1.59 s | 5 s | 32% | 585 ms | 2 s | 29% | none | 7 hours ago | vault 1.19.0",
+        "payments | fail [red] | pass [green] | no regression [green] | 6.70 s | 5 s | 134% [red] | 1.33 s | 2 s | 66% | 12.5 s | 7 hours ago | patroni 4.0.5",
+        "secrets | pass [green] | critical finding [red] | no regression [green] | 1.60 s | 5 s | 32% | 586 ms | 2 s | 29% | none | 7 hours ago | vault 1.19.0",
         "queues | not reporting [grey] | unknown [grey] | unknown [grey] | unknown [grey] | - [grey] | - [grey] | unknown [grey] | - [grey] | - [grey] | - [grey] | 3 days ago | -",
-        "sessions | overdue [orange] | not audited [grey] | outdated [grey] | 2.69 s | 5 s | 54% | 56.2 ms | 2 s | 3% | - [grey] | 1 week ago | redis 7.4.2",
-        "orders | pass [green] | pass [green] | slower [orange] | 2.99 s | 5 s | 60% | 345 ms | 2 s | 17% | - [grey] | 7 hours ago | etcd 3.5.21",
-        "events | pass [green] | pass [green] | no regression [green] | 891 ms | 5 s | 18% | 376 ms | 2 s | 19% | - [grey] | 7 hours ago | nats 2.11.1",
+        "sessions | overdue [orange] | not audited [grey] | outdated [grey] | 2.70 s | 5 s | 54% | 57.2 ms | 2 s | 3% | - [grey] | 1 week ago | redis 7.4.2",
+        "orders | pass [green] | pass [green] | slower [orange] | 3.00 s | 5 s | 60% | 346 ms | 2 s | 17% | - [grey] | 7 hours ago | etcd 3.5.21",
+        "events | pass [green] | pass [green] | no regression [green] | 902 ms | 5 s | 18% | 377 ms | 2 s | 19% | - [grey] | 7 hours ago | nats 2.11.1",
     ]
     assert panels["Clusters"][1].startswith("payments </d/raftfleet-cluster?var-cluster=payments&")
     _, failed = panels["Drills that did not pass"]
@@ -390,8 +390,8 @@ def test_each_of_ninety_runs_is_one_point_with_the_value_in_the_history(
         == "stop-node | pass [green] | 7 hours ago | 7 hours ago | 3 days | - [grey] | open"
     )
     assert panels["Percentiles"][1:4] == [
-        "stop-node | exit | leader | 201 ms | 226 ms | - [grey]",
-        "stop-node | failover | stop | 3.24 s | 3.69 s | 2.7 x [orange]",
+        "stop-node | exit | leader | 202 ms | 227 ms | - [grey]",
+        "stop-node | failover | stop | 3.25 s | 3.70 s | 2.7 x [orange]",
         "stop-node | outage | nodes | 3.56 s | 3.99 s | 2.3 x [orange]",
     ]
     assert panels["Time until a certificate expires"] == "6 months [green]"
@@ -426,7 +426,7 @@ def test_without_the_rules_timings_and_verdicts_appear_but_no_state_is_green(sho
     ]
     rows = dict(row.split(" | ", 1) for row in without_links(panels["Clusters"][1:]))
     assert next(iter(rows)) == "payments"
-    assert re.match(r"fail \[red\] .* 6.69 s .* 1.33 s", rows["payments"])
+    assert re.match(r"fail \[red\] .* 6.70 s .* 1.33 s", rows["payments"])
     assert rows["secrets"].startswith("last run passed [grey] | critical finding [red]")
     assert rows["queues"].startswith("unknown [grey]")
     assert len(panels["Failover time"]["orders"]) == 29
