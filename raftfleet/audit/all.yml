@@ -527,6 +527,7 @@ rules:
   proxy-without-standby:
     about: No other examined host has the same proxy or the same virtual address. Proxies that serve only their own host are exempt.
     kind: placement
+    applies: not on_one_host
     for_each: proxies_without_standby
     nodes: items | map(attribute='nodes') | flatten
     evidence: "{{ item.text }}"
