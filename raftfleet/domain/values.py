@@ -383,7 +383,7 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
     """The seconds that the expected failover time includes for an election within the DCS itself.
 
     The DCS is the external store that holds the leader lock. If its election takes longer, the
-    failover is allowed to take longer by the same amount. None if the system has no DCS.
+    failover is allowed to take longer too. None if the system has no DCS.
     """
     stall: float = 0.0
     """For how long nodes are known to block status requests while a new leader takes over."""

@@ -758,7 +758,8 @@ class _Tracker:
         """Return the failover time that the election timeouts predict, or None if they are unknown.
 
         If the DCS (the store of the leader lock) was slow to elect its own leader, that delay is
-        added to the upper bound.
+        added to the upper bound. A new etcd leader also extends every lease by its election timeout,
+        which the duration of its election bounds.
         """
         timing, gone = self._cluster_timing, pending.departure.gone.hi
         if timing is None or pending.departure.cause == SWITCHOVER:
@@ -774,7 +775,8 @@ class _Tracker:
         if timing.store_within is None:
             return predicted
         led = [e.t for e in self._window.of(ev.StoreLed) if e.leader and gone < e.t <= until]
-        late = max(0.0, max(led, default=gone) - gone - timing.store_within)
+        election = max(led, default=gone) - gone
+        late = 2 * election - timing.store_within if election > timing.store_within else 0.0
         return Interval(predicted.lo, predicted.hi + late)
 
 

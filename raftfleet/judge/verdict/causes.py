@@ -30,7 +30,7 @@ _EFFECTS: Final = {
     Stage.CONSENSUS: {Stage.RECOVERY, *_DAMAGE},
     Stage.DATA: {Stage.CONSISTENCY},
     Stage.EXIT: _OUTAGE,
-    Stage.ELECTION: {Stage.RECOVERY, Stage.PATH, *_OUTAGE},
+    Stage.ELECTION: {Stage.RECOVERY, *_OUTAGE},
     Stage.RECOVERY: _OUTAGE,
     Stage.WRITES: {Stage.CLIENTS},
     Stage.PATH: {Stage.CLIENTS},

@@ -111,7 +111,7 @@ def test_an_outage_reports_that_the_dcs_had_no_leader(ask: Ask) -> None:
 
 @pytest.mark.parametrize(
     ("store_led_after", "expected"),
-    [(None, {Severity.VIOLATION}), (2, {Severity.VIOLATION}), (5, set())],
+    [(None, {Severity.VIOLATION}), (2, {Severity.VIOLATION}), (3, set()), (5, set())],
 )
 def test_a_failover_may_take_as_much_longer_as_the_store_needs_for_its_own(
     ask: Ask, store_led_after: float | None, expected: set[Severity]
