@@ -55,9 +55,9 @@ class Stage(enum.IntEnum):
     EXIT = enum.auto()
     ELECTION = enum.auto()
     RECOVERY = enum.auto()
-    WRITES = enum.auto()
     PATH = enum.auto()
     """A hop between the clients and the nodes, such as a virtual address or a proxy."""
+    WRITES = enum.auto()
     CLIENTS = enum.auto()
 
 

@@ -32,8 +32,8 @@ _EFFECTS: Final = {
     Stage.EXIT: _OUTAGE,
     Stage.ELECTION: {Stage.RECOVERY, *_OUTAGE},
     Stage.RECOVERY: _OUTAGE,
+    Stage.PATH: _OUTAGE,  # the application's outage counts against the limit of `progress`
     Stage.WRITES: {Stage.CLIENTS},
-    Stage.PATH: {Stage.CLIENTS},
 }
 _ONE_SYMPTOM: Final = {Stage.ELECTION, Stage.RECOVERY, Stage.DATA}
 """The stages whose checks all describe the same state of a node."""

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.cluster.related.client_path import ClientPath, PathHop
 from raftfleet.domain.client_path import LeadsTo
@@ -18,9 +19,10 @@ from raftfleet.features.clients.events import (
 from raftfleet.features.path.events import AddressesHeld, PathAwaited, PathFound
 from raftfleet.features.path.report import PathReport
 from raftfleet.features.path.run import DrillPath
+from raftfleet.journal.events import DrillStarted
 from raftfleet.judge.report.verdict_lines import result_rows
 from raftfleet.judge.verdict import Severity, judge
-from raftfleet.testing.journal import Story
+from raftfleet.testing.journal import Story, with_changes
 lazy from raftfleet.journal import Journal
 
 VIP, PROXY = "192.0.2.200", "HAProxy on n1"
@@ -119,6 +121,16 @@ def test_the_address_is_the_cause_only_if_the_application_does_not_write(
         for change in changes.items():
             drill.has(*change)
         assert findings(drill.end(writes=writes)) == ([] if writes else violation(problem))
+
+
+def test_the_address_precedes_the_limit_that_it_made_the_application_exceed() -> None:
+    def limited(event: Any) -> Any:
+        limit = {"budget": {"outage": 5.0}, "stated": {"outage": "the inventory"}}
+        return replace(event, **limit) if isinstance(event, DrillStarted) else event
+
+    reported = judge(with_changes(Drill().fault("blackhole").end(), limited)).drills[0].findings
+    checks = [finding.check for finding in reported if finding.severity is Severity.VIOLATION]
+    assert checks == ["path-fails-over", "progress"]
 
 
 def test_the_time_without_a_holder_is_shown() -> None:
