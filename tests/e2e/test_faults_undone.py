@@ -102,14 +102,14 @@ def kills() -> list[list[str]]:
 
 
 def test_every_kind_of_fault_is_covered() -> None:
-    """Five kinds are exempt.
+    """Six kinds are exempt.
 
     A removed member is restored by `raftfleet heal`, and a killed subprocess by its own node. The
     simulated nodes have no DCS to lose, and that fault uses the partition mechanism anyway. A
-    host that is reset or rebooted needs no undo.
+    host that is reset or rebooted needs no undo. `by_hand/test_virtual_address.py` covers a lost proxy.
     """
     kinds = {make("n1", "n2").kind for make in FAULTS.values()}
-    others = {"remove-member", "kill-process", "lose-store", "reset-host", "reboot"}
+    others = {"remove-member", "kill-process", "lose-store", "reset-host", "reboot", "lose-proxy"}
     assert kinds == {kind.kind for kind in fault_module._KINDS} - others
 
 
