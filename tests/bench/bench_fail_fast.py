@@ -22,7 +22,7 @@ from pathlib import Path
 
 from raftfleet.journal import events as ev
 from raftfleet.journal import read_journal
-from raftfleet.judge.verdict import cause_first, judge
+from raftfleet.judge.verdict import judge
 from tests.e2e.conftest import Fleet, sandbox_fleet
 from tests.judge.checks.regressions import CAUSES, RECORDED, first_lines
 
@@ -46,7 +46,7 @@ def measure(fleet: Fleet, defect: str, *, record: bool) -> bool:
         return False
     journal = read_journal(fleet.runs / "latest")
     evidence, seen = (
-        cause_first(judge(journal).drills[-1].findings)[0].t,
+        judge(journal).drills[-1].findings[0].t,
         journal.of(ev.ViolationSeen)[0],
     )
     assert evidence is not None

@@ -31,6 +31,11 @@ ACCEPTED = """
 rule = "data-lost-at-reboot"
 reason = "the test's hosts keep their data on a tmpfs"
 expires = 2099-01-01
+
+[[clusters.etcd.accepted_findings]]
+rule = "incomplete-audit"
+reason = "the login has only the documented sudoers lines"
+expires = 2099-01-01
 """
 
 
