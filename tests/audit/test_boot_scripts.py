@@ -70,6 +70,7 @@ def test_no_script_can_start_a_masked_unit(tmp_path: Path) -> None:
         (f"if ! nc -z n2 4567; then\n{FORCE}galera_new_cluster\nfi", "", False, ()),
     ],
 )
+@pytest.mark.covers("bootstrap_script")
 def test_a_script_that_bootstraps(
     tmp_path: Path, script: str, settings: str, critical: bool, refuses: tuple[Hazard, ...]
 ) -> None:

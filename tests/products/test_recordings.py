@@ -84,6 +84,7 @@ def test_every_fact_and_rule_is_tested(system: str) -> None:
         "key_usage",
         "proxies",
         "proxy_hops",
+        "boot_scripts",
         "lockouts",
         "overridden_settings",
     ):

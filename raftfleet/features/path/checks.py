@@ -49,7 +49,7 @@ def _finding(failure: PathFailure) -> Finding:
         text = f"the virtual address {failure.address} {failure.problem}"
         text += f", so {failure.stalled} could not write" * bool(failure.stalled)
         hint = _HINT_SCRIPT if failure.is_proxy else _HINT
-        hint = _HINT_TWO if failure.problem.endswith("same time") else hint
+        hint = _HINT_TWO if failure.is_duplicate else hint
     severity = Severity.VIOLATION if failure.stalled or failure.is_certain else Severity.WARNING
     return Finding(
         _NAME, severity, text, t=failure.t, stated=True, hint=hint, has_cause=True, names_fault=True

@@ -56,6 +56,7 @@ class PathFailure(Record, frozen=True):
         problem: What was wrong with ``address``. Both are "" if only the standby did not work.
         stalled: The client that did not write, such as "the application", or "".
         is_certain: Whether clients depend on the address, even if none was seen to stall.
+        is_duplicate: Whether several working hosts had the address.
     """
 
     t: float
@@ -65,6 +66,7 @@ class PathFailure(Record, frozen=True):
     problem: str = ""
     stalled: str = ""
     is_certain: bool = False
+    is_duplicate: bool = False
 
 
 class ProxyLoss(Record, frozen=True):
@@ -182,8 +184,16 @@ def _failures(
         if problem := _problem(drill, found, address, wait):
             is_explained = True
             is_certain = found.addresses[address] is LeadsTo.PROXY and not _objects(drill)
+            is_duplicate = len(_working_holders(drill, address, wait.t)) > 1
             yield PathFailure(
-                wait.t, wait.without, wait.is_proxy, address, problem, stalled, is_certain
+                wait.t,
+                wait.without,
+                wait.is_proxy,
+                address,
+                problem,
+                stalled,
+                is_certain,
+                is_duplicate,
             )
     if stalled and wait.is_proxy and not is_explained:
         yield PathFailure(wait.t, wait.without, is_proxy=True, stalled=stalled)

@@ -122,6 +122,7 @@ def test_a_sentinel_has_the_name_of_its_master() -> None:
     assert discovered("redis-sentinel", "redis-sentinel /s.conf", files) == {
         "redis_sentinel_port": 5000,
         "redis_sentinel_name": "orders",
+        "redis_sentinel_logs": "output",
     }
 
 
