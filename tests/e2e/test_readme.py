@@ -68,7 +68,7 @@ def test_an_ansible_project_is_used_as_it_is(members: Fleet) -> None:  # noqa: F
     for name, text in files.items():
         (project / name).parent.mkdir(parents=True, exist_ok=True)
         (project / name).write_text(text)
-    assert "data-lost-at-reboot accepted" in execute(PROJECT_AUDIT, project).unwrapped
+    assert "accepted data-lost-at-reboot" in execute(PROJECT_AUDIT, project).unwrapped
     assert "`etcd_client_port` is ignored: it is 2479" in execute(PROJECT_INIT, project).text
     assert "verdict: PASS  crash on etcd" in execute(PROJECT_DRILL, project).text
     assert {name: (project / name).read_text() for name in files} == files
