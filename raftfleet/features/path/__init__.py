@@ -1,4 +1,4 @@
-"""The path from the applications to the nodes: who holds a virtual address, and whether it moves."""
+"""The path from applications to the nodes: which host has a virtual address, and whether it moves."""
 
 from raftfleet.features import Feature, Topic
 

@@ -13,7 +13,7 @@ lazy from raftfleet.judge.analysis.drill import DrillFacts
 __all__ = ["exceeded_loss_limit", "has_loss_limit", "measured_loss"]
 
 _DEFAULT: Final = 1.0
-"""The seconds of writes that a client is allowed to lose, if nobody has chosen a limit."""
+"""The seconds of writes that a client is allowed to lose, if no limit is configured."""
 
 
 def has_loss_limit(drill: DrillStarted) -> bool:
