@@ -73,7 +73,12 @@ def without_logins(facts: ProxyFacts, read_all, _read_logins) -> dict:
 
 
 def audit_hosts(
-    transports: dict, system: str = "patroni", statuses=None, listed: str = "", rules="proxy-"
+    transports: dict,
+    system: str = "patroni",
+    statuses=None,
+    listed: str = "",
+    rules="proxy-",
+    **of_nodes,
 ) -> Audit:
     """Apply the rules whose names start with ``rules`` to the proxies behind ``transports``."""
     statuses = {"n1": GroupStatus(role=Role.LEADER), "n2": FOLLOWER, "n3": FOLLOWER} | (
@@ -99,7 +104,7 @@ def audit_hosts(
         for n, at in ADDRESSES.items()
     ]
     outcomes = read_proxy_facts(product, [*map(node, statuses)], hosts)
-    facts = cluster_facts(system, {}, {}, {})
+    facts = cluster_facts(system, *[of_nodes] * 3)
     facts = replace(facts, shared=_facts(facts.shared.values | outcomes))
     result = evaluate(facts, rules_of(system).only(lambda rule: rule.name.startswith(rules)))
     assert [entry.reason for entry in result.unchecked if "rule failed" in entry.reason] == []

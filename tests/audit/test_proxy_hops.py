@@ -217,6 +217,7 @@ def balancer(config: str = listen(PRIMARY, DEFAULTS, ALL), *states: str) -> Host
 
 def test_a_hop_without_a_standby() -> None:
     assert outcomes(audit({"lb1": balancer()})) == {ALONE: "warning"}
+    assert outcomes(audit({"lb1": balancer()}, machine="shared")) == {}
     assert outcomes(audit({"lb1": balancer(), "lb2": balancer()})) == {}
     sidecar = balancer(listen(PRIMARY, DEFAULTS, ALL).replace(":5000", "127.0.0.1:5000"))
     assert outcomes(audit({"lb1": sidecar})) == {}

@@ -123,6 +123,16 @@ def test_the_address_is_the_cause_only_if_the_application_does_not_write(
         assert findings(drill.end(writes=writes)) == ([] if writes else violation(problem))
 
 
+@pytest.mark.parametrize(
+    ("host", "has_address", "advice"),
+    [("n3", True, "make a host release the address"), ("n1", False, "check that the tool")],
+)
+def test_the_advice_depends_on_how_many_hosts_have_the_address(host, has_address, advice) -> None:
+    reported = judge(Drill().fault("partition").has(host, has_address).end()).drills[0].findings
+    (finding,) = (each for each in reported if each.check == "path-fails-over")
+    assert finding.hint.startswith(advice)
+
+
 def test_the_address_precedes_the_limit_that_it_made_the_application_exceed() -> None:
     def limited(event: Any) -> Any:
         limit = {"budget": {"outage": 5.0}, "stated": {"outage": "the inventory"}}
