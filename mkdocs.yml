@@ -30,7 +30,7 @@ extra_css: [site.css]
 plugins:
   - search
   - redirects:
-      redirect_maps:         # the addresses of pages that were merged into others
+      redirect_maps:         # the addresses of pages that were moved, or merged into others
         reference/tested-versions.md: "products.md#tested-versions"
         guides/explore.md: "guides/run-drills.md#explore-random-fault-sequences"
         concepts/members.md: "guides/attach.md#kinds-of-members"
@@ -42,6 +42,10 @@ plugins:
         guides/standard-client.md: "guides/endpoints.md#the-standard-client"
         reference/start-checks.md: "concepts/next-start.md"
         concepts/replicas.md: "concepts/cluster-state.md#the-comparison-of-replicas"
+        guides/write-a-drill.md: "extending/write-a-drill.md"
+        guides/write-a-workload.md: "extending/write-a-workload.md"
+        guides/write-a-description.md: "extending/write-a-description.md"
+        guides/write-an-adapter.md: "extending/write-an-adapter.md"
 
 markdown_extensions:
   - pymdownx.highlight
@@ -88,11 +92,6 @@ nav:
           - guides/ci.md
           - guides/schedules.md
           - guides/prometheus.md
-      - Extend:
-          - guides/write-a-drill.md
-          - guides/write-a-workload.md
-          - guides/write-a-description.md
-          - guides/write-an-adapter.md
   - Concepts:
       - concepts/drills.md
       - concepts/verdicts.md
@@ -122,9 +121,7 @@ nav:
       - reference/tasks.md
       - reference/checks.md
       - reference/inventory-variables.md
-      - reference/description-keys.md
       - reference/audit-rules.md
-      - reference/audit-keys.md
       - reference/metrics.md
       - reference/settings.md
       - reference/exceptions.md
@@ -133,8 +130,18 @@ nav:
       - reference/output.md
       - reference/clients.md
       - reference/ansible.md
-      - reference/python.md
       - measurements.md
       - compatibility.md
-  - Architecture: architecture.md
-  - Contributing: contributing.md
+  - Extend:
+      - extending/write-a-drill.md
+      - extending/write-a-workload.md
+      - extending/write-an-audit-rule.md
+      - extending/write-a-description.md
+      - extending/write-an-adapter.md
+      - Reference for authors:
+          - reference/audit-keys.md
+          - reference/description-keys.md
+          - reference/python.md
+      - Work on raftfleet:
+          - architecture.md
+          - contributing.md

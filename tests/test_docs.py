@@ -117,7 +117,7 @@ def test_the_messages_and_checks_on_the_troubleshooting_page_exist() -> None:
 
 
 def test_the_excerpts_in_the_guide_to_descriptions_match_the_example() -> None:
-    page = (REPOSITORY / "docs/guides/write-a-description.md").read_text()
+    page = (REPOSITORY / "docs/extending/write-a-description.md").read_text()
     example = (REPOSITORY / "docs/examples/kv/systems/kv.yml").read_text()
     for beginning in ("ways:", "writes:\n  write:", "logs:"):
         (excerpt,) = re.findall(rf"```yaml\n({beginning}.*?)```", page, re.DOTALL)

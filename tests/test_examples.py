@@ -115,7 +115,7 @@ def commented(path: Path) -> Iterator[Example]:
             yield Example(f"{path.relative_to(REPOSITORY)}: {block.splitlines()[0]}", block)
 
 
-# The examples for `serve` are tested in tests/commands/serve/, and docs/guides/write-a-description.md in
+# The examples for `serve` are tested in tests/commands/serve/, and docs/extending/write-a-description.md in
 # tests/e2e/test_any_system.py.
 ELSEWHERE = re.compile(r"tls_server_config:|time_zone:|pause:")
 EXAMPLES = [
@@ -189,7 +189,9 @@ def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:  # 
         assert read_settings(path).schedules
     elif isinstance(shown, dict) and "raftfleet" in shown:
         assert cluster_entries([parse_project_file(path, load_yaml(path))])
-    elif example.where.startswith("docs/guides/audit.md"):
+    elif example.where.startswith(
+        ("docs/guides/audit.md", "docs/extending/write-an-audit-rule.md")
+    ):
         audit_example_works(example.text, tmp_path)
     elif isinstance(shown, dict):
         (group,) = shown.values()

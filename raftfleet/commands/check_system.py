@@ -40,7 +40,7 @@ def check_system(session: Session, name: str) -> Iterator[TrialResult]:
         raise UsageError(
             "`check-system` tests only products that a systems/NAME.yml file defines, "
             f"but {name} is implemented as a Python adapter",
-            hint="docs/guides/write-an-adapter.md explains how to test an adapter",
+            hint="docs/extending/write-an-adapter.md explains how to test an adapter",
         )
     missing = [
         privilege for privilege in privileges_missing_for(control, ()) if privilege.use == "ask"

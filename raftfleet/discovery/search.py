@@ -113,7 +113,7 @@ def _nothing_found(
     return TaskError(
         "\n".join(lines),
         hint="to drill another product, describe it in `systems/NAME.yml` and list its process name "
-        "under `programs`: see docs/guides/write-a-description.md",
+        "under `programs`: see docs/extending/write-a-description.md",
     )
 
 

@@ -71,7 +71,7 @@ def system_named(name: str, folders: Iterable[Path] = ()) -> System:
         hint = nearest_hint(
             name,
             known,
-            f"known: {', '.join(known)}. docs/guides/write-a-description.md explains how to add a product",
+            f"known: {', '.join(known)}. docs/extending/write-a-description.md explains how to add a product",
         )
         raise UsageError(f"there is no adapter for a system named {name!r}", hint=hint)
     declare_secret_names(adapter.secret_variables)

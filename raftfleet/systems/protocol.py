@@ -259,6 +259,6 @@ def needed[Part](part: Part | None, name: str, system: System) -> Part:
                 f"the adapter of {system.name} does not implement `{name}`, which this task needs",
                 Cause.ADAPTER_INCOMPLETE,
             ),
-            hint=f"remove the task, or add `{name}` to the adapter as docs/guides/write-an-adapter.md explains",
+            hint=f"remove the task, or add `{name}` to the adapter as docs/extending/write-an-adapter.md explains",
         )
     return part

@@ -1,7 +1,7 @@
 """The client workload of a drill: writes, reads, locks, read-back and clean-up.
 
 The names exported here are the interface for a user's own workload (see
-docs/guides/write-a-workload.md).
+docs/extending/write-a-workload.md).
 """
 
 lazy from raftfleet.systems.client import Client, Target

@@ -114,7 +114,9 @@ def test_a_described_product_is_unchecked_until_its_facts_are_defined(tmp_path) 
     assert "not examined the peers (needs `peer_addresses`" in reasons["cannot-rejoin"]
     assert "the product's settings" in reasons["pending-changes"]
     assert {"missing-file", "missing-configuration"} <= reasons.keys()
-    examples = re.findall(r"(?s)```yaml\n(facts:.*?)```", (DOCS / "guides/audit.md").read_text())
+    examples = re.findall(
+        r"(?s)```yaml\n(facts:.*?)```", (DOCS / "extending/write-an-audit-rule.md").read_text()
+    )
     (tmp_path / "audit").mkdir()
     (tmp_path / "audit/kv.yml").write_text(examples[-1])
     assert reasons.keys() - undefined().keys() == {"cannot-rejoin", "peer-unreachable"}

@@ -1,4 +1,4 @@
-"""The commands in docs/guides/write-a-description.md work when run in order on the page's example."""
+"""The commands in docs/extending/write-a-description.md work when run in order on the page's example."""
 
 import os
 import re
@@ -15,7 +15,7 @@ from tests.e2e.conftest import REPOSITORY, SOAK, Fleet, need_hosts
 
 pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
-PAGE = (REPOSITORY / "docs/guides/write-a-description.md").read_text()
+PAGE = (REPOSITORY / "docs/extending/write-a-description.md").read_text()
 EXAMPLE = REPOSITORY / "docs/examples/kv"
 COMMANDS = re.findall(r"^\$ raftfleet (.*)$", PAGE, re.MULTILINE)
 (LIBRARY,) = re.findall(r"^\$ (pip install .*)$", PAGE, re.MULTILINE)

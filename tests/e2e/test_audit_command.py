@@ -36,7 +36,10 @@ def audit(hosts: Hosts, *words: str, code: int = 0) -> Audit:
 def test_hosts_are_audited_without_an_inventory_and_with_the_rule_of_the_manual(
     hosts: Hosts,
 ) -> None:
-    directory, page = hosts.fleet.folder, (REPOSITORY / "docs/guides/audit.md").read_text()
+    directory, page = (
+        hosts.fleet.folder,
+        (REPOSITORY / "docs/extending/write-an-audit-rule.md").read_text(),
+    )
     (directory / "audit").mkdir()
     (directory / "audit/etcd.yml").write_text(
         re.findall(r"```yaml\n(facts:.*?)```", page, re.DOTALL)[0]

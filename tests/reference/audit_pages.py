@@ -61,7 +61,7 @@ def _meanings(heading: str, meanings: Mapping[str, str]) -> str:
 
 def audit_keys() -> Iterator[str]:
     yield "# Audit keys and facts"
-    yield "An audit file defines facts, and rules over them. [Add your own rules](../guides/audit.md#add-your-own-rules) has an example. Expressions and templates are those of [descriptions](../guides/write-a-description.md)."
+    yield "An audit file defines facts, and rules over them. [Add your own rules](../extending/write-an-audit-rule.md) has an example. Expressions and templates are those of [descriptions](../extending/write-a-description.md)."
     yield _meanings("key", keys.TOP)
     yield "## A fact"
     yield inline(

@@ -278,7 +278,7 @@ def tasks() -> Iterator[str]:
     }
     _, shared, remarks = split_entries(FaultModule.__doc__, "Arguments")
     yield "# Tasks"
-    yield "Playbooks and [your own drills](../guides/write-a-drill.md) can use these tasks, and [Ansible's modules](#ansible-modules). A `raft_*` task runs once for the whole cluster, not once per host, unless its description mentions the current host."
+    yield "Playbooks and [your own drills](../extending/write-a-drill.md) can use these tasks, and [Ansible's modules](#ansible-modules). A `raft_*` task runs once for the whole cluster, not once per host, unless its description mentions the current host."
     yield "`node` takes a node name, a list of names, or one of the selectors `leader`, `follower`, `leader of GROUP`, `follower of GROUP`, `learner`, `any`, `down` and `all`. GROUP is a Raft group."
     yield _index("task", {name: _summary(text[0]) for name, text in texts.items()})
     yield "## Waiting for a condition"
@@ -360,7 +360,7 @@ def checks() -> Iterator[str]:
         ),
     )
     yield "## Evidence"
-    yield "A drill's `evidence` sets minimums for these counters, in addition to the [usual evidence](../guides/write-a-drill.md#evidence). With less evidence, the verdict is inconclusive. `raftfleet report --details` shows the values of a run."
+    yield "A drill's `evidence` sets minimums for these counters, in addition to the [usual evidence](../extending/write-a-drill.md#evidence). With less evidence, the verdict is inconclusive. `raftfleet report --details` shows the values of a run."
     yield table(("counter", "counts"), ((f"`{n}`", counters.get(n, "")) for n in sorted(EVIDENCE)))
 
 
@@ -431,7 +431,7 @@ def inventory_variables() -> Iterator[str]:
 
 def description_keys() -> Iterator[str]:
     yield "# Description keys"
-    yield "A description is a YAML file that defines how raftfleet queries a product. [Write a description](../guides/write-a-description.md) explains templates, expressions and queries, with examples."
+    yield "A description is a YAML file that defines how raftfleet queries a product. [Write a description](../extending/write-a-description.md) explains templates, expressions and queries, with examples."
     for section in sorted(_sections(Keys), key=_position):
         yield f"## {section.heading}"
         yield from list(prose(inspect.cleandoc(section.__doc__ or "")))[1:]

@@ -371,7 +371,7 @@ class _Client:
             hint = error.hint if isinstance(error, UsageError) else None
             problem = describe_error(error, client, target).removeprefix(f"endpoint {self.name}: ")
             raise self._error(problem, hint or "check its settings in `raft_messaging`") from None
-        hint = f"fix the class {client.__name__}; docs/guides/write-a-workload.md describes its methods"
+        hint = f"fix the class {client.__name__}; docs/extending/write-a-workload.md describes its methods"
         if not isinstance(guarantees, Guarantees):
             raise self._error("`guarantees` did not return a `Guarantees` object", hint)
         is_list = isinstance(partitions, list | tuple)

@@ -53,7 +53,7 @@ _ABORT_HINTS = {
     Cause.ENDPOINT_UNUSABLE: "fix the endpoint, its settings in `raft_endpoints` or its client, and run the drill again",
     Cause.UNLISTED_MEMBERS: "add the missing members to the inventory, and run the drill again",
     Cause.NO_NODE_UP: "start the cluster with `raftfleet up -i INVENTORY`",
-    Cause.ADAPTER_INCOMPLETE: "docs/guides/write-an-adapter.md explains how to add the missing part to the adapter",
+    Cause.ADAPTER_INCOMPLETE: "docs/extending/write-an-adapter.md explains how to add the missing part to the adapter",
     Cause.NO_STEADY_STATE: "run `raftfleet status` to see why the cluster is not healthy",
     Cause.AFTER_START_IMPOSSIBLE: "set the variables that the step needs in the inventory, and run the drill again",
     Cause.FAULT_SKIPPED: "if the message names missing tools or privileges, provide them. Otherwise see `raftfleet drill --list -i INVENTORY`",

@@ -360,7 +360,7 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
             why = cluster.why_lacking.get(part)
             yield evidence_gap(
                 f"{text}: {why}" if why else text,
-                "list these checks under `disables:` and not under `expects:`, or extend the adapter as docs/guides/write-an-adapter.md explains",
+                "list these checks under `disables:` and not under `expects:`, or extend the adapter as docs/extending/write-an-adapter.md explains",
             )
     if window.after.leaderless and "failover" in window.drill.stated:
         yield evidence_gap(

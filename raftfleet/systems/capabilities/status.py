@@ -19,7 +19,7 @@ class StatusCapability(Protocol):
     """Whether `status` also returns Raft groups that come and go, such as one per partition or queue.
 
     Every node reports the Raft groups in `groups`. It reports any other Raft group only while it
-    holds a replica, with all replicas as ``voters``. See docs/guides/write-an-adapter.md.
+    holds a replica, with all replicas as ``voters``. See docs/extending/write-an-adapter.md.
     """
     lists_topics: bool = False
     """Whether the adapter implements `topics`."""

@@ -123,7 +123,7 @@ def read_query(
         raise SourceError(
             f"raftfleet inserts keys or values into this query, but its connection method `ways.{name}` does not specify how to quote them",
             given.at(name),
-            hint=f"set `ways.{name}.quotes` to the style that the server or program accepts, such as `sql` for 'it''s'. The styles are {', '.join(QUOTES)}; see docs/guides/write-a-description.md",
+            hint=f"set `ways.{name}.quotes` to the style that the server or program accepts, such as `sql` for 'it''s'. The styles are {', '.join(QUOTES)}; see docs/extending/write-a-description.md",
         )
     return ask
 

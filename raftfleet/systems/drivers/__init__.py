@@ -80,7 +80,7 @@ def load_client(name: str, base: Path) -> type[Client]:
 
 def load_messaging_client(name: str, base: Path) -> type[MessagingClient]:
     """Import a `MessagingClient` class, in the way that `load_client` imports a key-value client."""
-    hint = "docs/guides/write-a-workload.md describes the methods of a messaging client"
+    hint = "docs/extending/write-a-workload.md describes the methods of a messaging client"
     return _load(name, base, MessagingClient, built_in_drivers(messaging=True), hint)
 
 

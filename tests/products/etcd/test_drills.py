@@ -162,7 +162,7 @@ def test_hashing_is_planned_and_can_be_limited_or_switched_off(
 
 @pytest.mark.parametrize("etcd", ["3.4"], indirect=True, scope="module")
 def test_the_drill_of_the_manual_calls_its_fabfile(etcd: Fleet) -> None:
-    guide = (REPOSITORY / "docs/guides/write-a-drill.md").read_text()
+    guide = (REPOSITORY / "docs/extending/write-a-drill.md").read_text()
     blocks = re.findall(r"```\w+\n(.*?)```", guide.partition("### Fabric tasks")[2], re.DOTALL)
     etcd.write("fabfile.py", blocks[0])
     drill = ("drill", etcd.write("application-survives.yml", blocks[1]), "-i", etcd.inventory)

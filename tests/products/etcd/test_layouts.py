@@ -54,7 +54,7 @@ def test_tls_and_a_password(hosts: Hosts) -> None:
     nothing = hosts.init()
     assert nothing.code == 2, nothing.text
     assert f"listening on {hosts.addresses['n2']}: otherdb.py (TCP 7199)" in nothing.unwrapped
-    assert "docs/guides/write-a-description.md" in nothing.text
+    assert "docs/extending/write-a-description.md" in nothing.text
 
     hosts.give_certificates("/etc/etcd", "etcd")
     start_etcd(hosts, TLS, 12379)

@@ -1,4 +1,4 @@
-about: the example key-value store of docs/guides/write-a-description.md
+about: the example key-value store of docs/extending/write-a-description.md
 
 variables: {kv_port: 7001}        # inventory variables, with defaults
 ports: {client: "{{ kv_port }}", peers: 7000}
