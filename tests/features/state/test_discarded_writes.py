@@ -73,6 +73,21 @@ def test_the_writes_of_an_accepted_client_only_warn() -> None:
     assert violated(judged(ClientsFound, accept)) == {"endpoints"}
 
 
+def test_an_accepted_client_does_not_excuse_the_writes_of_other_clients() -> None:
+    def add_accepted(found: ClientsFound) -> ClientsFound:
+        cron = replace(found.clients[0], name="cron", accepted="OPS-1")
+        return replace(found, clients=(*found.clients, cron))
+
+    def change(event):
+        return (
+            add_accepted(event) if isinstance(event, ClientsFound) else replace(event, missing=())
+        )
+
+    drill = judged((ClientsFound, EndpointReadBack), change)
+    assert drill.verdict is Verdict.INCONCLUSIVE
+    assert any("only the accepted cron" in gap.message for gap in drill.of(Severity.GAP))
+
+
 def without_application(event: WritesCounted) -> WritesCounted:
     return replace(event, counts={name: n for name, n in event.counts.items() if name != "incr"})
 
