@@ -275,6 +275,7 @@ def _summarize(drills: Sequence[DrillJudgement], features: FeatureResults) -> Dr
     stores, lost = [drill.stores for drill in drills], Counter[str]()
     for checked in stores:
         lost.update(checked.lost)  # each drill writes its own keys
+    written = [checked for checked in stores if checked.looked_for or checked.unverified]
     return DrillSummary(
         drill="",
         target="",
@@ -298,7 +299,7 @@ def _summarize(drills: Sequence[DrillJudgement], features: FeatureResults) -> Dr
         lost_as_configured=sum(checked.lost_as_configured for checked in stores),
         loss_origins=merged(o for s in stores for loss in s.allowed for o in loss.origins),
         oldest_lost=max((loss.oldest for s in stores for loss in s.failovers), default=0.0),
-        unread=tuple(dict.fromkeys(node for checked in stores for node in checked.not_read)),
+        unread=tuple(dict.fromkeys(node for checked in written for node in checked.not_read)),
         exits=exits,
         exit_limit=_worst_limit(drills, "exit"),
         unclean=tuple(exit_ for exit_ in exits if not is_clean(exit_)),

@@ -13,6 +13,7 @@ from raftfleet.domain.recommendations import Recommendation
 from raftfleet.domain.values import Interval
 from raftfleet.journal import Journal
 from raftfleet.journal.events import Event, RunEnded, RunStarted
+from raftfleet.judge.analysis.contribution import LossKind
 from raftfleet.judge.report import show_end
 from raftfleet.judge.report.text import cells, duration_range
 from raftfleet.judge.report.verdict_lines import result_rows
@@ -288,3 +289,9 @@ def test_an_exit_by_a_signal_has_no_negative_status(show: Show) -> None:
     screen = show(failover(Story().running().drill(), stop={"status": -2}), verbose=1)
     assert "SIGINT SIGINT" in " ".join(screen.split())
     assert " -2" not in screen
+
+
+def test_a_refused_drill_leaves_the_writes_of_earlier_drills_verified() -> None:
+    story = Story().running().drill("writes-survive").writer("n1").writes(1).writer_stops("n1")
+    story.read().end().drill().end(aborted="refused")
+    assert judge(story.journal()).summary.whole.loss.kind is LossKind.NONE
