@@ -217,10 +217,11 @@ def test_secrets_are_kept_neither_in_the_copy_nor_in_the_journal(logged: Logged)
 def test_the_console_is_copied_but_its_markers_are_not_counted_twice(logged: Logged) -> None:
     logged.logs.remember()
     logged.write("terminating", path=logged.console)
+    logged.console.write_text(f"{logged.console.read_text()}banner\n")
     logged.write("terminating")
     logged.logs.collect()
     assert [line.marker for line in logged.bench.all(LogLine)] == ["terminating"]
-    assert "terminating" in (logged.bench.folder / "run/logs/n1/logs/console.log").read_text()
+    assert (logged.bench.folder / "run/logs/n1/logs/console.log").read_text() == "banner\n"
 
 
 def test_a_panic_on_the_console_is_classified_by_its_message(bench: Bench) -> None:
@@ -480,8 +481,8 @@ def test_a_host_that_does_not_answer_leaves_every_log_missing(bench: Bench) -> N
     logs.remember()
     logs.collect()
     reasons = [event.reason for event in bench.all(LogMissing)]
-    assert [reason for reason in reasons if reason == "n1 is away"] == ["n1 is away"] * 2
-    assert len(reasons) == 4
+    assert [reason for reason in reasons if reason == "n1 is away"] == ["n1 is away"]
+    assert len(reasons) == 2
 
 
 def test_externally_managed_logs_are_read_in_their_hosts_time_zone(
@@ -527,6 +528,82 @@ def test_a_start_that_overwrites_the_output_file_loses_no_line(bench: Bench, mod
     assert bench.all(LogMissing) == []
     counts = {tally.template: tally.count for tally in bench.all(LogTally)}
     assert counts == {"oops": 1, "new": 1, "later": 1}
+
+
+PANIC = "thread 'meta' panicked at a.rs:1:\ninvalid state: expect\n"
+
+
+def hand_started(bench: Bench, output: Path | str, product: str = "robustmq") -> Logged:
+    system, ours = FakeSystem(), bench.shell()
+    system.logs.rules = partial(load_log_rules, product)  # type: ignore[method-assign]
+    logged = Logged(bench, system)
+    variables = {
+        "raft_commands": {"start": "true", "pid": "true"},
+        "raft_output_file": str(output),
+        "raft_log_max_size": "2kB",
+    }
+    node = replace(ours.node, variables={**ours.node.variables, **variables})
+    theirs = external_supervisor(system, node, "bench")
+    shell = HostShell(node, "bench", ours.transport, root=str(bench.state), supervisor=theirs)
+    logged.logs = NodeLogs(shell, system, bench.recorder, HostClocks(bench.recorder, bench.clock))
+    logged.write("before the drill")
+    return logged
+
+
+def counts_by_rule(bench: Bench) -> dict[str, int]:
+    return {tally.rule: tally.count for tally in bench.all(LogTally) if tally.rule}
+
+
+@pytest.mark.parametrize("mode", ["w", "a"])
+def test_panics_before_and_after_a_restart_are_read_from_the_output_file(
+    bench: Bench, mode: str
+) -> None:
+    logged = hand_started(bench, output := bench.folder / "n1.out")
+    output.write_text(PANIC)
+    logged.logs.remember()
+    with output.open("a") as file:
+        file.write(PANIC)
+    with logged.logs.starting():
+        output.open(mode).close()
+    with output.open("a") as file:
+        file.write(PANIC + "a user's data\n" * 20)
+    logged.logs.collect()
+    assert counts_by_rule(bench) == {"log-hole": 2}
+    assert logged.missing() == []
+    assert "user" not in (bench.folder / f"run/logs/n1{output}").read_text()
+
+
+def test_the_output_file_can_repeat_the_log_and_exceed_the_size_limit(bench: Bench) -> None:
+    logged = hand_started(bench, output := bench.folder / "n1.out", "etcd")
+    output.touch()
+    logged.logs.remember()
+    logged.write("panic: in both")
+    logged.write("panic: in both", *["debug"] * 500, path=output)
+    with output.open("a") as file:
+        file.write("panic: printed\n")
+    logged.write(*["debug"] * 500, path=output)
+    logged.logs.collect()
+    examples = [line for tally in bench.all(LogTally) for line in tally.examples]
+    assert sorted(examples) == ["panic: in both", "panic: printed"]
+    assert logged.missing() == []
+
+
+def test_an_output_file_that_is_the_log_is_read_once(bench: Bench) -> None:
+    logged = hand_started(bench, bench.folder / "n1/logs/toy.log")
+    logged.logs.remember()
+    logged.write("Clean the hole between")
+    logged.logs.collect()
+    assert counts_by_rule(bench) == {"log-hole": 1}
+    assert len(bench.all(LogCollected)) == 1
+
+
+@pytest.mark.parametrize("name", ["", "/dev/null", "pipe", "absent"])
+def test_output_that_cannot_be_read_is_recorded(bench: Bench, name: str) -> None:
+    os.mkfifo(bench.folder / "pipe")
+    logged = hand_started(bench, name and bench.folder / name)
+    logged.logs.remember()
+    logged.logs.collect()
+    assert [event.output for event in bench.all(LogMissing)] == [True]
 
 
 def test_every_line_is_counted_by_its_rule_and_the_last_ones_time_is_kept(logged: Logged) -> None:

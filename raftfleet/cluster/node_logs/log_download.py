@@ -15,7 +15,15 @@ lazy from raftfleet.util.clock import Deadline
 
 from .log_settings import DEFAULT_MAX_SIZE
 
-__all__ = ["Excerpt", "download_file", "download_output", "parse_within", "shares", "time_limit"]
+__all__ = [
+    "Excerpt",
+    "download_file",
+    "download_output",
+    "download_printed",
+    "parse_within",
+    "shares",
+    "time_limit",
+]
 
 
 _SECONDS: Final = 60.0
@@ -70,7 +78,8 @@ def download_file(
     def read(offset: int, length: int) -> bytes:
         if not length:
             return b""
-        content = _read(shell, "read_log.sh", length, deadline, file=str(path), offset=offset)
+        part: dict[str, str | float] = {"file": str(path), "offset": offset, "length": ""}
+        content = _read(shell, "read_log.sh", length, deadline, **part)
         if len(content) < length:
             raise TaskError(f"{shell.host}: the log file {path} shrank while it was being copied")
         return content
@@ -92,6 +101,17 @@ def download_output(shell: HostShell, since: str, limit: int, deadline: Deadline
     if match := _SKIPPED.search(printed):
         return Excerpt(printed[: match.start()], int(match[1]), printed[match.end() :])
     return Excerpt(printed)
+
+
+def download_printed(
+    shell: HostShell, path: PurePosixPath, start: int, end: int, limit: int, deadline: Deadline
+) -> bytes:
+    """Download the lines without a timestamp from a part of a node's output file.
+
+    The other lines repeat the log, often at debug level, so they stay on the host.
+    """
+    part: dict[str, str | float] = {"file": str(path), "offset": start, "length": end - start}
+    return _read(shell, "read_log.sh", limit, deadline, **part) if end > start else b""
 
 
 def parse_within[Raw, Parsed](

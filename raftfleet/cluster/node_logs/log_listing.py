@@ -24,17 +24,18 @@ class LogFile(Record, frozen=True):
     head: str
     path: str
 
-    def begins_as(self, before: LogFile) -> bool:
-        """Whether this log file starts with the same bytes as in the earlier listing ``before``.
-
-        Different bytes mean that the file was truncated and rewritten. The result is True if the
-        checksums cannot be compared.
-        """
+    def continues(self, before: LogFile | None) -> bool:
+        """Return whether this file has only grown since it was listed as ``before``."""
+        if before is None or before.inode != self.inode or before.size > self.size:
+            return False
         return "-" in {self.head, before.head} or before.size < _HEAD or self.head == before.head
 
 
 class Listing(Record, frozen=True):
-    """A node's log files as its host lists them, and the paths that cannot be read."""
+    """A node's log files as its host lists them, and the paths that cannot be read.
+
+    ``output`` is the file with the node's stderr, if that is a readable regular file.
+    """
 
     files: tuple[LogFile, ...]
     beside: dict[int, LogFile]
@@ -43,6 +44,7 @@ class Listing(Record, frozen=True):
     unmatched: tuple[str, ...]
     disk_full: bool
     zone: timezone
+    output: LogFile | None
 
     @classmethod
     def of(cls, reply: Reply) -> Listing:
@@ -58,7 +60,13 @@ class Listing(Record, frozen=True):
             unmatched,
             "full" in reply,
             _zone(reply.last("zone", "")),
+            next(map(_file, reply.all("output")), None),
         )
+
+    @property
+    def output_is_log(self) -> bool:
+        """Whether the node's stderr goes to one of its log files."""
+        return any(self.output and file.inode == self.output.inode for file in self.files)
 
     def not_read(self) -> Iterator[tuple[str, str]]:
         """Yield each log path that cannot be read on the host, with the reason."""

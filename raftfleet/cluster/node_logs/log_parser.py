@@ -7,7 +7,7 @@ from functools import lru_cache
 lazy from datetime import tzinfo
 
 from raftfleet.cluster.supervisors.external import ExternalSupervisor, OutputLine
-from raftfleet.domain.log_rules import STDERR
+from raftfleet.domain.log_rules import STDERR, LogVerdict
 from raftfleet.domain.stack_traces import stack_traces
 from raftfleet.domain.values import Interval, NodeIdentity
 from raftfleet.journal import Recorder
@@ -83,15 +83,27 @@ class LogParser:
         level, target, message = parsed[0][1:] if parsed else (line.level, line.target, line.text)
         return line.time, level, target, message
 
+    @property
+    def expects_printed_errors(self) -> bool:
+        """Whether the product has errors that it writes only to stderr."""
+        return any(rule.target == STDERR for rule in self.rules)
+
     def console_errors(self, content: bytes) -> list[Line]:
-        """Return the lines of a process's own output that a rule for `stderr` matches."""
-        patterns = [rule.message for rule in self.rules if rule.target == STDERR]
+        """Return the lines of a process's own output that a rule for `stderr` or for a defect matches.
+
+        Log records are omitted, because the log has them too.
+        """
+        patterns = [
+            re.compile(rule.message)
+            for rule in self.rules
+            if rule.target == STDERR or (rule.judge is LogVerdict.PROBLEM and not rule.target)
+        ]
         # The message of a panic is on the line after its location.
         text = content.decode(errors="replace").replace(":\n", ": ") if patterns else ""
         return [
             Line(None, "ERROR", STDERR, line)
             for line in text.splitlines()
-            if any(re.search(pattern, line) for pattern in patterns)
+            if any(pattern.search(line) for pattern in patterns) and not self.parse(line.encode())
         ]
 
     def redact(self, message: str) -> str:

@@ -37,7 +37,15 @@ lazy from raftfleet.cluster.hosts.host_shell import HostShell
 lazy from raftfleet.domain.values import Interval, NodeIdentity
 lazy from raftfleet.transport.protocol import Stream
 
-from .log_download import Excerpt, download_file, download_output, parse_within, shares, time_limit
+from .log_download import (
+    Excerpt,
+    download_file,
+    download_output,
+    download_printed,
+    parse_within,
+    shares,
+    time_limit,
+)
 from .log_listing import Listing, LogFile
 from .log_parser import LogParser
 from .log_settings import max_log_size
@@ -78,6 +86,7 @@ class NodeLogs:
         # `recent` runs in another thread, and a parser has the time zone of its current file.
         self._recent_parser = LogParser(shell, system, recorder, clocks, nodes)
         self._lines: list[Line] = []
+        self._printed: LogFile | None = None
         self._before: dict[int, LogFile] = {}
         self._read: dict[int, LogFile] = {}
         self._matched: set[str] = set()
@@ -93,10 +102,15 @@ class NodeLogs:
 
     @property
     def _patterns(self) -> tuple[str, ...]:
-        output = self._external.output_file if self._external else ""
-        files = [output if path == OUTPUT else path for path in self._configured_files]
-        files = [path for path in files if path]
-        return (*files, CONSOLE) if self._system.deploy and not self._external else tuple(files)
+        files = (self._output_file if path == OUTPUT else path for path in self._configured_files)
+        return tuple(filter(None, files))
+
+    @property
+    def _output_file(self) -> str:
+        """The file that receives the node's stderr, or ""."""
+        if self._external:
+            return self._external.output_file
+        return CONSOLE if self._system.deploy else ""
 
     @property
     def _external(self) -> ExternalSupervisor | None:
@@ -133,7 +147,7 @@ class NodeLogs:
                     self._since = self._remembered if "readable" in reply else ""
             listing = listed.result()
             self._before = {file.inode: file for file in listing.files}
-            self._read = dict(self._before)
+            self._read, self._printed = dict(self._before), listing.output
             self._scanned = {file.inode: file.size for file in listing.files}
             self._matched = {*self._patterns} - {*listing.unmatched}
         except RaftfleetError as error:
@@ -189,7 +203,7 @@ class NodeLogs:
             rotated = (file for file in listing.beside.values() if file.inode in self._read)
             for file in dict.fromkeys((*listing.files, *rotated)):
                 old, path = self._read.get(file.inode), self.node.home / file.path
-                start = old.size if old and old.size <= file.size and file.begins_as(old) else 0
+                start = old.size if old and file.continues(old) else 0
                 parts.append(download_file(shell, path, start, file.size, limit, deadline).text)
         return b"\n".join(parts)
 
@@ -203,7 +217,7 @@ class NodeLogs:
         if not problems or scanned is None or self._output_supervisor:
             return []
         with suppress(RaftfleetError):
-            for file in filter(self._is_log, self._list().files):
+            for file in self._list().files:
                 start = min(scanned.get(file.inode, 0), file.size)
                 path, deadline = self.node.home / file.path, Deadline.after(_TIMEOUT, SystemClock())
                 text = download_file(self._shell, path, start, file.size, _LARGE, deadline).text
@@ -229,7 +243,7 @@ class NodeLogs:
                 lines += (line for _, line in parser.parse_output(output))
             listing = self._list()
             parser.set_host_zone(listing.zone)
-            for file in filter(self._is_log, listing.files):
+            for file in listing.files:
                 old, path = self._before.get(file.inode), self.node.home / file.path
                 start = max(old.size if old and old.size <= file.size else 0, file.size - _RECENT)
                 if start < file.size:
@@ -275,7 +289,9 @@ class NodeLogs:
 
     def _list(self) -> Listing:
         home = str(self._shell.node.home)
-        reply = self._shell.ask("logs.sh", *self._patterns, timeout=_TIMEOUT, home=home)
+        reply = self._shell.ask(
+            "logs.sh", *self._patterns, timeout=_TIMEOUT, home=home, output=self._output_file
+        )
         listing = Listing.of(reply)
         self._parser.set_host_zone(listing.zone)
         return listing
@@ -296,7 +312,7 @@ class NodeLogs:
             listing = self._list()
             for file in dict.fromkeys((*listing.files, *listing.beside.values())):
                 old = self._before.get(file.inode)
-                if old and old.size <= file.size and file.begins_as(old):
+                if old and file.continues(old):
                     path, start = self.node.home / file.path, max(0, old.size - _EARLIER)
                     text = self._download(path, start, old.size, _EARLIER, deadline).text
                     lines += self._parser.parse_file_lines(text.splitlines(keepends=True))
@@ -336,6 +352,8 @@ class NodeLogs:
             self._fetch_all(due, deadline)
             if self._output_supervisor:
                 self._fetch_output(self._output_supervisor, deadline)
+            elif OUTPUT not in self._configured_files:
+                self._fetch_printed(listing, deadline)
             counts = list(self._parser.tally(self._lines))
             has_errors = any(counted.examples and not counted.rule for counted in counts)
             earlier = (earlier_errors or self.earlier_errors)() if has_errors else ()
@@ -364,39 +382,35 @@ class NodeLogs:
         Start scripts often redirect the output with `>`. The next `collect` analyses the saved
         lines, and reports any failure to read the log.
         """
-        if self._scanned is None or not self._logs_to_output_file:
+        if self._scanned is None or not (self._external and self._output_file):
             yield
             return
         saved: set[int] = set()
         with suppress(RaftfleetError):
             self._clocks.fresh(self._shell)
             listing = self._list()
-            self._fetch_all(list(self._due(listing)), self._deadline())
-            saved = {file.inode for file in listing.files if self._read.get(file.inode) == file}
+            if listing.output_is_log:
+                self._fetch_all(list(self._due(listing)), self._deadline())
+                saved = {file.inode for file in listing.files if self._read.get(file.inode) == file}
+            elif listing.output:
+                self._fetch_printed(listing, self._deadline())
         yield
         with suppress(RaftfleetError):
-            for file in self._list().files:
-                old = self._read[file.inode] if file.inode in saved else None
-                if old and (file.size < old.size or not file.begins_as(old)):
+            listing = self._list()
+            for file in listing.files:
+                if file.inode in saved and not file.continues(self._read[file.inode]):
                     self._read[file.inode] = replace(file, size=0)
-
-    @property
-    def _logs_to_output_file(self) -> bool:
-        external = self._external
-        return bool(external and external.output_file and OUTPUT in self._configured_files)
+            if listing.output and not listing.output.continues(self._printed):
+                self._printed = None
 
     def _fetch_all(self, due: Sequence[tuple[LogFile, int]], deadline: Deadline) -> None:
-        sizes = {file.inode: file.size - start for file, start in due if self._is_log(file)}
+        sizes = {file.inode: file.size - start for file, start in due}
         limits = shares(sizes, self._max_size)
         for file, start in due:
-            self._fetch(file, start, limits.get(file.inode, self._max_size), deadline)
+            self._fetch(file, start, limits[file.inode], deadline)
 
     def _deadline(self) -> Deadline:
         return Deadline.after(time_limit(self._max_size), SystemClock())
-
-    def _is_log(self, file: LogFile) -> bool:
-        # For most systems the console only repeats the log, apart from early start-up output.
-        return file.path != CONSOLE or OUTPUT in self._configured_files
 
     def _due(self, listing: Listing) -> Iterator[tuple[LogFile, int]]:
         """Yield each log file with the offset at which its new lines begin.
@@ -413,7 +427,7 @@ class NodeLogs:
                     rotated=True,
                 )
                 del self._read[inode]
-            elif now.size < before.size or not now.begins_as(before):
+            elif not now.continues(before):
                 self._missing(
                     now.path,
                     f"it was {before.size} bytes long and was emptied, it is {now.size} bytes long "
@@ -472,10 +486,12 @@ class NodeLogs:
         self, file: LogFile, start: int, excerpt: Excerpt, copy: str, deadline: Deadline
     ) -> None:
         source, content = self._shell.node.home / file.path, excerpt.head + excerpt.tail
-        console, is_log = file.path == CONSOLE, self._is_log(file)
-        raw_lines = content.splitlines(keepends=True) if is_log else []
+        raw_lines = content.splitlines(keepends=True)
         lines, unparsed = parse_within(raw_lines, self._parser.parse_file_lines, deadline)
-        self._lines += lines if is_log else self._parser.console_errors(content)
+        # A product can write each line to both its output and a file.
+        has_copies = OUTPUT in self._configured_files and len(self._patterns) > 1
+        known = {*self._lines} if has_copies else ()
+        self._lines += [line for line in lines if line not in known]
         newest = next((line.t for line in reversed(lines) if line.t is not None), None)
         self._recorder.record(
             ev.LogCollected(
@@ -487,14 +503,57 @@ class NodeLogs:
                 kept=copy,
                 inode=file.inode,
                 # A log that ends early is a gap, unless the system is silent when idle.
-                newest=newest if self._system.logs_when_idle and not console else None,
+                newest=newest if self._system.logs_when_idle and file.path != CONSOLE else None,
             )
         )
         self._read[file.inode] = file
-        if is_log:
-            self._record_truncation(str(source), excerpt, unparsed)
-            self._parser.record_markers(excerpt.head, start)
-            self._parser.record_markers(excerpt.tail, file.size - len(excerpt.tail))
+        self._record_truncation(str(source), excerpt, unparsed)
+        self._parser.record_markers(excerpt.head, start)
+        self._parser.record_markers(excerpt.tail, file.size - len(excerpt.tail))
+
+    def _fetch_printed(self, listing: Listing, deadline: Deadline) -> None:
+        """Collect the errors that bypass the node's log and go to its output file, such as a panic."""
+        file, before, external = listing.output, self._printed, self._external
+        if listing.output_is_log:
+            return
+        if file is None:
+            if external and self._output_file:
+                self._unread_output("it is not a readable file")
+            elif external and not external.keeps_output and self._parser.expects_printed_errors:
+                self._unread_output("it goes to a terminal, a pipe or /dev/null")
+            return
+        start = before.size if before and file.continues(before) else 0
+        if before and before.size and not start:
+            self._unread_output("the file was emptied or replaced during the drill")
+        path, limit = self.node.home / file.path, self._max_size
+        try:
+            text = download_printed(self._shell, path, start, file.size, limit, deadline)
+            if len(text) == limit:
+                self._unread_output(f"the file grew by more than {format_size(limit)}")
+            errors = self._parser.console_errors(text := self._masked(text))
+            if external:  # without the log records around them, users' data cannot be recognised
+                text = "".join(f"{line.message}\n" for line in errors).encode()
+            copy = self._keep(kept, text) if text and (kept := _below(file.path)) else ""
+        except (RaftfleetError, OSError) as error:
+            self._unread_output(getattr(error, "message", str(error)))
+            return
+        self._lines += errors
+        self._printed = file
+        if copy or not external:
+            self._recorder.record(
+                ev.LogCollected(
+                    node=self._node,
+                    path=str(path),
+                    start=start,
+                    end=file.size,
+                    lines=len(errors),
+                    kept=copy,
+                )
+            )
+
+    def _unread_output(self, reason: str) -> None:
+        path = str(self.node.home / self._output_file) if self._output_file else "stderr"
+        self._recorder.record(ev.LogMissing(node=self._node, path=path, reason=reason, output=True))
 
     def _has_first_output(self) -> bool:
         """Return whether a node that had never run before the drill has readable output now."""

@@ -1,6 +1,6 @@
 # Prints the last lines of a node's console, or else of its newest log.
 # In: $console, $offset, $lines, $home; "$@" are the patterns of its logs below $home.
-last_lines=$(tail -c "+$((offset + 1))" -- "$console" 2>/dev/null | tail -n "$lines" | tail -c 200000)
+last_lines=$([ -f "$console" ] && tail -c "+$((offset + 1))" -- "$console" 2>/dev/null | tail -n "$lines" | tail -c 200000)
 if [ -n "$last_lines" ]; then
   printf '%s\n' "$last_lines"
 else

@@ -1,5 +1,5 @@
 # Prints the paths and sizes of log files, whether their disk has less than 1 MB free, and the host's time zone.
-# Input: $home, and glob patterns relative to it as "$@".
+# Input: $home, and glob patterns relative to it as "$@". $output is the file with the node's stderr, or empty.
 # include log_patterns.sh
 echo "zone $(env -u TZ date +%z)"
 cd -- "$home" 2>/dev/null || { echo "no_home $home"; exit 0; }
@@ -18,16 +18,19 @@ closed_above() {
     return
   done
 }
+# print_file KEY PATH: the checksum detects a file that was truncated and has grown back to its old size.
+print_file() {
+  [ -f "$2" ] && [ -r "$2" ] && echo "$1 $(stat -L -c '%i %s %Y' -- "$2") $(head -c 256 -- "$2" | cksum | tr ' ' :) $2"
+}
+print_file output "$output"
 IFS=$newline # patterns are expanded, but not split into words
 for pattern in "$@"; do
   matched=no globs=$(globs_of "$pattern")
   for file in $globs; do
     [ -e "$file" ] || continue
     matched=yes
-    # The checksum detects a file that was truncated and has grown back to its old size.
-    if [ -f "$file" ] && [ -r "$file" ]; then
-      echo "file $(stat -L -c '%i %s %Y' -- "$file") $(head -c 256 -- "$file" | cksum | tr ' ' :) $file"
-    elif [ -f "$file" ]; then
+    print_file file "$file" && continue
+    if [ -f "$file" ]; then
       echo "closed $(stat -L -c %G -- "$file") $file"
     else
       echo "unreadable $file"

@@ -101,6 +101,7 @@ class LogMissing(Event, frozen=True, kw_only=True, tag="log.missing"):
 
     If ``truncated`` is set, the log exceeded the size limit, and only its middle is missing. If
     ``rotated`` is set, the file was removed or emptied, and the lines that still exist were read.
+    If ``output`` is set, the log is not affected, but the node's separate stderr is.
     """
 
     node: str
@@ -108,3 +109,4 @@ class LogMissing(Event, frozen=True, kw_only=True, tag="log.missing"):
     reason: str
     truncated: bool = False
     rotated: bool = False
+    output: bool = False

@@ -75,7 +75,7 @@ class LogEvidence:
             node for node, lines in self._lines.items() if not all(map(_placed, lines))
         }
         collected = (
-            *journal.of(ev.LogMissing),
+            *(event for event in journal.of(ev.LogMissing) if not event.output),
             *journal.of(ev.LogCollected),
             *journal.of(ev.DrillStarted),
         )

@@ -129,7 +129,14 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """The log collection events, from the start of this drill until the next drill."""
         notable = self.run.journal.notable_between(self.span.start, self.span.until)
         kinds = (ev.LogTally, ev.LogCollected, ev.LogMissing)
-        return [event for _, event in notable if isinstance(event, kinds)]
+        events = (event for _, event in notable if isinstance(event, kinds))
+        return [e for e in events if not (isinstance(e, ev.LogMissing) and e.output)]
+
+    @property
+    def unread_outputs(self) -> Sequence[ev.LogMissing]:
+        """The events about the nodes' separate stderr that could not be read, in the period of `logs`."""
+        notable = self.run.journal.notable_between(self.span.start, self.span.until)
+        return [event for _, event in notable if isinstance(event, ev.LogMissing) and event.output]
 
     @property
     def afterwards(self) -> Sequence[ev.Event]:

@@ -57,7 +57,15 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                     hint=hint_for(event),
                     untested=_INCOMPLETE,
                 )
+    yield from _unread_output(window)
     yield from _declared_harmless(window)
+
+
+def _unread_output(window: DrillFacts) -> Iterator[Finding]:
+    for node, event in {event.node: event for event in window.unread_outputs}.items():
+        text = f"a panic of {node} could have been missed, because its output ({event.path}) was not read completely: {event.reason}"
+        hint = "start the node with `>>FILE 2>&1`, and run `raftfleet init` again"
+        yield Finding(_NAME, Severity.WARNING, text, node, hint=hint, untested=_INCOMPLETE)
 
 
 def _unexpected(window: DrillFacts) -> Iterator[Finding]:

@@ -439,7 +439,8 @@ class ClusterLines:
     def _missing(self, event: ev.LogMissing) -> None:
         state = "was truncated" if event.truncated else "is missing"
         text = f"  {event.node}: log {event.path} {state}: {one_line(event.reason)}"
-        self._line(text, "yellow")
+        if not event.output:  # the verdict has that warning
+            self._line(text, "yellow")
 
 
 _CLUSTER_VIEWS: dict[type[ev.Event], Callable[[ClusterLines, Any], None]] = {

@@ -235,3 +235,13 @@ def test_where_no_line_could_fail_the_drill_a_missing_log_is_no_gap() -> None:
 
     assert found(()) == []
     assert [finding.severity for finding in found((NAME,))] == [Severity.GAP]
+
+
+def test_unread_output_is_reported_once_but_does_not_hide_the_log() -> None:
+    cluster = story().let(1)
+    for _ in range(2):
+        cluster.record(ev.LogMissing(node="n1", path="stderr", reason="a terminal", output=True))
+    drill = judged(cluster.let(1).end().journal())
+    (finding,) = (finding for finding in drill.findings if finding.check == NAME)
+    assert (drill.verdict, finding.severity) == (Verdict.PASS, Severity.WARNING)
+    assert "a panic of n1 could have been missed" in finding.message
