@@ -11,7 +11,7 @@ from raftfleet import sandbox
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.products.robustmq.cluster import API, HOME, Cluster
 
-from .cluster import BROKER, DISK_MB
+from .cluster import BROKER, DISK_MB, copy_libraries
 
 __all__ = ["Brokers", "attached_brokers", "request"]
 
@@ -32,6 +32,7 @@ class Brokers(Cluster):
         super()._unpack(host)
         root = sandbox.load(self.fleet.name).host(host).root
         shutil.copy(BROKER, f"{root}{HOME}/libs/broker-server")
+        copy_libraries(BROKER, root)
 
     def start_node(self, host: str) -> None:
         self.hosts.put(host, "/etc/systemd/system/robustmq.service.d/real.conf", _WITHOUT_PRESET)

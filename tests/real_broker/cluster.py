@@ -2,6 +2,8 @@
 
 import json
 import os
+import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -27,6 +29,7 @@ __all__ = [
     "SIMULATOR",
     "Cluster",
     "Drilled",
+    "copy_libraries",
     "judged",
     "running_cluster",
 ]
@@ -63,6 +66,15 @@ class Drilled(NamedTuple):
             return "yes"
         same = self.answers.verdict is self.expected.verdict
         return f"NO: {'for another reason' if same else self.expected.verdict}"
+
+
+def copy_libraries(binary: Path, root: Path) -> None:
+    """Copy those shared libraries of a binary that the sandbox host at ``root`` cannot see."""
+    listing = subprocess.run(["ldd", binary], capture_output=True, text=True, check=False).stdout
+    for library in re.findall(r"=> (/\S+)", listing):
+        if not (target := Path(f"{root}{library}")).exists():
+            target.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(library, target)
 
 
 def judged(journal: Journal) -> DrillSummary:
@@ -122,6 +134,8 @@ def running_cluster(
         more["raft_service_manager"] = "systemd"
     init = Init.SYSTEMD if supervised else Init.PLAIN
     with sandbox.running(name, disk_mb=DISK_MB, init=init) as hosts:
+        for host in hosts.hosts if program != SIMULATOR else ():
+            copy_libraries(program, host.root)
         variables = _VARIABLES.format(program=program)
         variables += "".join(f"\n    {key}: {json.dumps(value)}" for key, value in more.items())
         text = hosts.inventory().replace("ansible_user: root", variables, 1)
