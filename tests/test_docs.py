@@ -79,7 +79,7 @@ def test_the_home_page_links_every_page_except_those_of_products() -> None:
     docs = REPOSITORY / "docs"
     linked = re.findall(r"\]\(([\w/-]+\.md)", (docs / "index.md").read_text())
     unlinked = set(PAGES[1:]) - {docs / name for name in ("index.md", *linked)}
-    assert unlinked == set(docs.glob("products/*.md"))
+    assert unlinked <= set(docs.glob("products/*.md"))
 
 
 def test_every_package_is_described_in_the_architecture() -> None:

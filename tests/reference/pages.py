@@ -55,6 +55,7 @@ from .markdown import (
 
 REPOSITORY = Path(__file__).parents[2]
 DIRECTORY = REPOSITORY / "docs" / "reference"
+REQUIREMENTS_PAGE = "../extending/write-a-drill.md#requirements-and-suites"
 _DEFAULT = re.compile(r"\s*\(default:?\s+([^)]*)\)")
 _SHARED_BY = 4
 """The number of commands from which an option is described only once."""
@@ -245,7 +246,7 @@ def drills() -> Iterator[str]:
             allow = f", with `--allow {','.join(suite.opt_in)}`" if suite.opt_in else ""
             facts.append(f"Run by `raftfleet validate` from the level `{suite.level}` on{allow}")
         if declaration.requires:
-            facts.append(f"[Requires](../guides/validate.md): {names(declaration.requires)}")
+            facts.append(f"[Requires]({REQUIREMENTS_PAGE}): {names(declaration.requires)}")
         yield "\n".join(f"- {fact}" for fact in facts)
 
 
