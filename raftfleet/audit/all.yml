@@ -1,4 +1,18 @@
 # The audit rules for every product. docs/reference/audit-rules.md documents the keys.
+#
+# Limits of the audit and of the cluster state:
+# - On a port that opens only on demand, a TCP reset shows that the path is open. Resets from a firewall are recognised only as root,
+#   and only in the target host's nftables and iptables.
+# - Peer certificates are not compared with relative paths, without a CA file, with a separate client certificate, or if only some nodes
+#   use TLS. The rules about peers are then unchecked, but `--strict` does not fail for that.
+# - Entering a unit's mounts needs root and a shell. In a unit with its own root directory, shared libraries are not examined, and start
+#   scripts, a JVM and changes since the start are unchecked.
+# - An expired certificate that only clients use refuses no drill if none is connected, or if the node has served it since its start.
+# - `pending-changes` does not compare the log levels of etcd, Kafka and Vault. `cloned-host` ignores a machine ID from a container's
+#   image.
+# - `accounts-differ` is unchecked if salted hashes differ or a variable hides a password, but `--strict` does not fail for that.
+# - The progress of a stop needs root, or sudo for the node's user. With `hidepid`, its diagnosis needs root or the Unix group in
+#   `gid=`.
 restart_procedure: >-
   begin only if all nodes are healthy and the cluster can lose one of them. Restart one node at a time, the leader last. After each
   node, wait until it has rejoined and caught up, and do not continue if it has not. Its clients have to reconnect, and restarting the

@@ -1,10 +1,18 @@
-// Measures etcd's Go client while one member fails, for the table in docs/products/etcd.md.
+// Measures etcd's Go client while one member fails, for the advice in docs/products/etcd.md.
 //
 //	go mod init bench && go mod tidy && go build    in a directory that has only this file
 //	bench HOST:PORT HOST:PORT HOST:PORT
 //
 // Inject the fault into the first member after the line "ready". Each configuration of the client
 // then sends one write at a time for 25 s, with a deadline of 2 s.
+//
+// The failed writes of the client 3.7.5 in one run, with the fault on a follower of etcd 3.4.23:
+//
+//	configuration                             paused       partitioned from its peers
+//	all endpoints, with the defaults          11 of 32     11 of 33
+//	a keepalive of 10 s, with a 2 s timeout   6 of 143     11 of 31
+//	WithRequireLeader                         11 of 33     74 of 223
+//	SetEndpoints after each error             1 of 219     1 of 221
 package main
 
 import (

@@ -1,4 +1,10 @@
 # The audit rules for etcd. docs/reference/audit-rules.md documents the keys.
+#
+# Limits of the audit and of the cluster state:
+# - The flags are parsed with `--version`, and only by etcd itself, not by a wrapper. A start script's options are assumed to stay the
+#   same.
+# - A login, which 3.6 needs for the status, adds an entry to the Raft log, but changes no key or revision.
+# - The leases of a large prefix are only sampled. Beyond the limits in state.py, only the total of the keys is recorded.
 format: yaml
 restart_procedure: >-
   begin only if all members are running and at least three of them vote. Change and restart one member at a time, the leader last.

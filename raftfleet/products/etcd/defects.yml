@@ -34,7 +34,7 @@ defects:
     checks: [locks-hold]
     requires: [leader]
     faults: [raft_disk, raft_cpu_load]
-  etcd#15271:
+  etcd#15271:    # to provoke it, set `snapshot-count: 1000` and run `isolate-follower -e write_rate=1000 -e seconds=25`
     link: https://github.com/etcd-io/etcd/issues/15271
     symptom: a watch repeats old revisions after its member has caught up from a snapshot
     versions: [{first: 3.4.0, fixed: 3.4.25}, {first: 3.5.0, fixed: 3.5.8}]

@@ -1,4 +1,12 @@
 # The audit rules for MariaDB Galera. docs/reference/audit-rules.md documents the keys.
+#
+# Limits of the audit and of the cluster state:
+# - A rule lists at most 1,000 tables. In `wsrep_provider_options`, most unknown names are detected, but invalid values are not.
+# - `wsrep_sst_auth` is verified only for `mysql_native_password` and `unix_socket`, and for privileges that are granted without a role.
+# - An arbitrator is assumed to be in a zone of its own. Key services are unchecked.
+# - With more than 1,000 tables, row counts come from `mysql.innodb_table_stats`, which can be 10 s or more behind. A table that cannot
+#   be opened is then not detected, and renames are not followed.
+# - Only the rename of an InnoDB table with an ASCII name is followed, and only if the table is not rebuilt.
 restart_procedure: >-
   begin only if `wsrep_local_state_comment` is Synced on all nodes. Move the clients off one node, and restart its service, never
   with `galera_new_cluster`. Before the next node, wait until all nodes are Synced again and `wsrep_cluster_size` has its former

@@ -1,4 +1,14 @@
 # The audit rules for Kafka. docs/reference/audit-rules.md documents the keys.
+#
+# Limits of the audit and of the cluster state:
+# - Sensitive settings, and those from a config provider, are not compared with the running node. A node that is only a controller
+#   reports its settings from Kafka 3.7 on.
+# - Kerberos, SCRAM, OAuth and custom logins between the nodes are unchecked.
+# - Deleted records are a loss only if `retention.ms` would have kept them until an hour after the end of the day (UTC). They are not
+#   detected across midnight.
+# - A topic that was recreated and filled beyond its former end offsets is not detected. Topic settings and share groups are not
+#   compared.
+# - Without `DescribeConfigs` on a topic, the quorum guard allows only one of its replicas to be unavailable.
 restart_procedure: >-
   begin only if all nodes are running, and `kafka-topics.sh --describe --under-replicated-partitions` lists nothing. Restart one node at a
   time, the active controller last. After each node, wait until that list is empty again and

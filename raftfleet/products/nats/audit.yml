@@ -1,4 +1,13 @@
 # The audit rules for NATS JetStream. docs/reference/audit-rules.md documents the keys.
+#
+# Limits of the audit and of the cluster state:
+# - `store-shared` compares only the servers on one host, and so misses a directory on NFS.
+# - A stream is visible only through a running server that has a replica of it. NATS 2.9 reports the `server_tags` with which it
+#   started.
+# - The next start is unchecked with a key in a TPM, an undefined variable, an `include` in the `jetstream` block, or any `include`
+#   after an edit.
+# - A recreated or restored stream is detected only while its last sequence is lower than before. A purge is detected only with limits
+#   retention, without message TTLs, and up to half of `max_bytes`. With `max_age`, it is detected only in a procedure.
 restart_procedure: >-
   begin only if all servers are running, and `nats stream report` shows no offline or outdated replica in any account. Restart one server
   at a time. After each server, wait until /healthz on its monitoring port returns 200 and its replicas are current again, and do not

@@ -1,4 +1,18 @@
 # The audit rules for PostgreSQL under Patroni. docs/reference/audit-rules.md documents the keys.
+#
+# Limits of the audit and of the cluster state:
+# - Patroni reports few of its running settings. Pending changes are found for PostgreSQL's parameters, `scope`, the data directory, the
+#   port, and the tags `nofailover` and `nosync`.
+# - An `archive_command` that hangs is reported only after a minute, so a shorter drill does not detect it.
+# - A node logs in to at most six members. It tries no login with `credcheck.max_auth_failure`, or if an LDAP, PAM, RADIUS or BSD entry
+#   can match the role. The other members are assumed to have the same settings.
+# - `client-locked-out` is unchecked if pg_hba.conf has an error or has changed since the last reload, and with role-specific entries
+#   such as `pg_hba_primary`. The options of an authentication method are not evaluated.
+# - With `remove_data_directory_on_rewind_failure` or `remove_data_directory_on_diverged_timelines`, Patroni copies all data again after
+#   a failed rewind. `rewind-would-fail` then reports only a FIFO, and an entry that pg_basebackup cannot read.
+# - A standby leader with `restore_command` counts as healthy without a check that new WAL arrives.
+# - A session can report its deletions 10 s late. After a failover, a table that was never analyzed has no row count. A replica's data
+#   files are not compared.
 restart_procedure: >-
   begin only if `patronictl list` shows a leader, and every replica without lag. Restart Patroni's service on one replica at a time,
   and wait until that replica streams again without lag. Do not continue if it does not. Then run `patronictl switchover`, and

@@ -1,4 +1,10 @@
 # The audit rules for RabbitMQ. docs/reference/audit-rules.md documents the keys.
+#
+# Limits of the audit and of the cluster state:
+# - The configuration is not checked if it interpolates variables with `$(NAME)`. Definitions from a URL are unchecked.
+# - Password hashes are salted, so `start-changes-state` also reports a file that has another hash of the same password.
+# - The purge of a quorum queue is detected across restarts only under the conditions in scripts/idle_queues.erl.
+# - Exclusive, auto-delete and transient queues are ignored, and queues that can expire are allowed to disappear.
 restart_procedure: >-
   begin only if all nodes are running. Restart one node at a time, and only if `rabbitmq-queues check_if_node_is_quorum_critical` succeeds
   on it. Afterwards, wait until `rabbitmqctl await_startup` and `rabbitmq-diagnostics check_alarms` succeed there, and do not continue

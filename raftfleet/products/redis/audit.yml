@@ -1,4 +1,12 @@
 # The audit rules for Redis and Valkey, and for Sentinels on the servers' hosts. docs/reference/audit-rules.md documents the keys.
+#
+# Limits of the audit and of the cluster state:
+# - Without the group `store`, only the unit and the configuration file of a Sentinel on a server's host are checked.
+# - Only the first 2 MiB of the append-only file are parsed. A missing manifest is not reported during a rewrite, which creates it.
+# - With an `allkeys-*` policy, no key counts towards a loss once the server has evicted keys or uses half of `maxmemory`.
+# - Eviction excuses no missing test key if `evicted_keys` has counted fewer, if the cache has lost over half of its other keys, after a
+#   flush, or after a server has restarted as master without its append-only file.
+# - Test keys beyond the first 5,000, or outside `db0`, count as the user's and can hide a loss.
 restart_procedure: >-
   begin only if `INFO replication` on the master shows all replicas as `online`, and the Sentinels have their quorum. Restart one
   replica at a time, and wait until it reports `master_link_status:up`. Then stop the master, and keep it stopped until the Sentinels

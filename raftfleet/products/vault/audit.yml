@@ -1,4 +1,8 @@
 # The audit rules for Vault with integrated storage. docs/reference/audit-rules.md documents the keys.
+#
+# Limits of the audit and of the cluster state:
+# - Standbys do not report their settings, so only changed files are reported. Only audit devices of the type `file` are checked.
+# - Cloud KMS and PKCS #11 seals, seal tokens in files, and licenses are unchecked. The certificates of `retry_join` are not compared.
 restart_procedure: >-
   begin only if `vault operator raft autopilot state` shows all servers as healthy and a failure tolerance of at least 1. A restarted node
   is sealed, so have enough unseal keys at hand, or check that the auto-unseal service works. Restart and unseal one node at a time, the

@@ -1,4 +1,9 @@
 # The audit rules for ZooKeeper. docs/reference/audit-rules.md documents the keys.
+#
+# Limits of the audit and of the cluster state:
+# - With `dynamicConfigFile`, a change of zoo.cfg is not reported. An audit records only the number of znodes, because opening a session
+#   is a transaction.
+# - A drill reads at most 1,000 children of a znode. With more than 1,000 top-level znodes, no objects are compared.
 restart_procedure: >-
   take one server at a time, the leader last. Before you stop a server, check with `srvr` that the other voters are running and form a
   majority. Otherwise the ensemble is unavailable until the server returns. After its start, wait until `srvr` reports it as a
