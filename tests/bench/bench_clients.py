@@ -9,7 +9,7 @@ cluster, and the figures are medians. `sampler` runs only the hosts' process bes
 
 Measured on two cores: with `none`, the drill takes 8.2 s against 8.1 s (medians of nine drills).
 With `many`, the journal has 674 kB against 564 kB, and the verdict has 16 lines.
-docs/measurements.md has the cost on the hosts.
+With `sampler`, the hosts' process takes 2.0 % of a core.
 """
 
 # ruff: noqa: T201

@@ -10,8 +10,8 @@ same rate. CPU time and memory cover the whole command with its child processes.
 ``--synthetic`` needs no cluster. It measures the analysis and the report with a generated journal.
 
 Measured on two cores, in one run of ten minutes: the Go client needs 0.234 ms of CPU time per write
-on etcd, and 0.030 ms on Redis. The reports open in 0.7 s and 0.5 s. docs/measurements.md has
-raftfleet's rate, CPU time and memory.
+on etcd, and 0.030 ms on Redis. The reports open in 0.7 s and 0.5 s. With Python 3.11,
+raftfleet needed 0.291 ms and 0.111 ms per write, and under 300 MB of memory.
 """
 
 # ruff: noqa: T201

@@ -7,7 +7,7 @@ for Python's bytecode cache and Ansible's persistent connections. pyinfra runs t
 operations. `fabric_alone` provides a lower bound. Requires root.
 
 Measured on two cores, as medians: Fabric alone takes 0.52 s, pyinfra 1.49 s, and ansible-playbook
-10.2 s, or 9.0 s with pipelining. docs/measurements.md has raftfleet's time.
+10.2 s, or 9.0 s with pipelining. With Python 3.11, raftfleet took 0.64 s.
 """
 
 # ruff: noqa: T201

@@ -5,7 +5,7 @@
 Every run is a copy of a recorded run, so only raftfleet's own overhead is measured.
 
 Measured on two cores: a thousand runs take 62 MB of memory, and their page opens in 1.7 s.
-docs/measurements.md has the disk space.
+They take 522 MB on disk.
 """
 
 # ruff: noqa: T201

@@ -7,7 +7,7 @@ on one cluster. For a product, the state of a procedure is read from its contrac
 after `fill`. The time includes writing the state to a journal and comparing it. The figures are medians.
 
 Measured on two cores: the state adds 4% to `crash`, in the median of nine runs.
-docs/measurements.md has the figures of each product.
+With Python 3.11, one state of a filled cluster took at most 2.1 s.
 """
 
 # ruff: noqa: T201
