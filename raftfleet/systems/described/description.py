@@ -202,7 +202,7 @@ class Description(Keys, heading="Top level"):
 
     @parsed_key()
     def state(self) -> Section:
-        """The facts `health` and `objects`, which are compared before and after each drill. They have the keys of an audit's facts. See docs/concepts/cluster-state.md."""
+        """The facts `health` and `objects`, which are compared before and after each drill. They have the keys of an audit's facts. See docs/reference/state-comparison.md."""
         return self.section.section("state", StateSection.declared)
 
     @parsed_key()

@@ -15,7 +15,7 @@ from tests.audit.replicas import audit_of
 
 DOCS = Path(__file__).parents[3] / "docs"
 EXAMPLE, REPLICA_EXAMPLE = re.findall(
-    r"(?ms)^state:.*?(?=^```)", (DOCS / "concepts/cluster-state.md").read_text()
+    r"(?ms)^state:.*?(?=^```)", (DOCS / "reference/state-comparison.md").read_text()
 )
 
 
