@@ -121,7 +121,7 @@ def test_serve_monitors_and_drills_both_clusters(zoned: Fleet) -> None:
     config = zoned.write("serve.yml", yaml.safe_dump({"audit_every": False, "drills": drills}))
     with serving(zoned, "--config", config) as daemon:
         wait_until(lambda: daemon.log().count('msg="drill ended"') >= 2)
-        steps = re.findall(r'msg="drill (begins|ended)" schedule=(\w+)', daemon.log())[:4]
+        steps = re.findall(r'msg="drill (begins|ended)" \S+ schedule=(\w+)', daemon.log())[:4]
         assert [step for step, _ in steps] == ["begins", "ended"] * 2
         assert {cluster for _, cluster in steps} == {"raft", "store"}
         for cluster in ("raft", "store"):

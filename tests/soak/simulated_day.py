@@ -72,7 +72,7 @@ class SimulatedDay:
 
     def results(self) -> list[str]:
         """Return the verdicts of the drills so far. Refused and interrupted runs have none."""
-        return re.findall(r'msg="drill ended" \S+ result=(pass|fail|inconclusive)', self._log())
+        return re.findall(r'msg="drill ended" .*? result=(pass|fail|inconclusive)', self._log())
 
     def drill(self) -> None:
         """Wait until the daemon's next drill has a verdict."""

@@ -1,6 +1,5 @@
 """Audits the monitored cluster at an interval, in a background thread."""
 
-import logging
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -12,16 +11,16 @@ from raftfleet.judge.metrics.audit_samples import audit_metrics
 from raftfleet.util.background import Background
 lazy from raftfleet.domain.audit import Audit
 
-__all__ = ["Auditor"]
+from .log import cluster_logger
 
-_log = logging.getLogger(__name__)
+__all__ = ["Auditor"]
 
 _RETRY: Final = 60.0
 """The longest wait, in seconds, before an audit that failed or met a drill is repeated."""
 
 
 class Auditor:
-    """Runs ``audit`` every ``interval`` seconds, and passes each result to ``export``.
+    """Runs ``audit`` on ``cluster`` every ``interval`` seconds, and passes each result to ``export``.
 
     A drill stops nodes on purpose. An audit is therefore postponed or discarded while
     ``is_drilling`` returns true. That function can raise `UnreachableError`. An audit during which
@@ -30,6 +29,7 @@ class Auditor:
 
     def __init__(
         self,
+        cluster: str,
         audit: Callable[[], Audit],
         export: Callable[[Audit], None],
         is_drilling: Callable[[], bool],
@@ -37,7 +37,7 @@ class Auditor:
         stale_after: float | None = None,
         is_healthy: Callable[[], bool] = lambda: True,
     ) -> None:
-        self._is_healthy = is_healthy
+        self._log, self._is_healthy = cluster_logger(cluster), is_healthy
         self._audit, self._export, self._is_drilling = audit, export, is_drilling
         self._interval, self._stale_after = interval, stale_after
         self._thread = Background("auditor")
@@ -76,17 +76,18 @@ class Auditor:
             if self._thread.stopping or self._during_drill():
                 return False
         except RaftfleetError as error:
-            _log.error("audit failed", extra={"error": str(error)})
+            self._log.error("audit failed", extra={"error": str(error)})
             return False
         except Exception:  # noqa: BLE001 - a bug fails one audit, not the daemon
-            _log.exception("internal error in raftfleet")
+            self._log.exception("internal error in raftfleet")
             return False
         self._latest = audit_metrics(audit, self._stale_after)
         self._export(audit)
         critical = ",".join(finding.rule for finding in audit.findings if finding.fails)
         unchecked = ",".join(dict.fromkeys(entry.rule for entry in audit.unchecked))
         fields = {"result": audit.tally, "critical": critical, "unchecked": unchecked}
-        log = _log.warning if critical or audit.errors or audit.is_inconclusive else _log.info
+        has_problem = critical or audit.errors or audit.is_inconclusive
+        log = self._log.warning if has_problem else self._log.info
         log("audit ended", extra={name: text for name, text in fields.items() if text})
         return True
 

@@ -1,6 +1,5 @@
 """One cluster in `serve`: its monitoring, audits, metrics and scheduled drills."""
 
-import logging
 import threading
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -28,6 +27,7 @@ from .auditor import Auditor
 from .configuration import Configuration, Undiscovered, discover, scheduled_steps, unreached
 from .daemon import STOP_SIGNALS, Daemon, DrillResult
 from .discovery_retry import DiscoveryRetry
+from .log import cluster_logger
 from .past_drills import PastDrills
 from .probe import Targets, unconnected_transports
 from .serve_yml import GRACE, Schedule
@@ -35,8 +35,6 @@ from .suspension import Suspension, reason_to_suspend
 from .watch import KEPT, ClusterMonitor
 
 __all__ = ["ServedCluster"]
-
-_log = logging.getLogger(__name__)
 
 _FINDINGS_IN_LOG = 3
 _audits = threading.Semaphore(2)
@@ -73,12 +71,14 @@ class ServedCluster:
             command_to_add_hosts=fleet.command_to_add_hosts,
         )
         label = self.watch.cluster.display_name
+        self._log = cluster_logger(label)
         self.suspension = Suspension(PROJECT / "serve", label)
         self.targets = Targets(session, self.watch, self._connections)
         self._discovery_retry = DiscoveryRetry(self.watch, unreached(session), session.clock)
         self._audit_every = settings.audit_every
         exports = _with_defaults(options.exports, stale_after=(self._audit_every or 0.0) + GRACE)
         self.auditor = Auditor(
+            label,
             self._audit,
             Exports(exports, PROJECT).deliver_audit,
             lambda: is_drilling() or self.watch.is_disturbed(),
@@ -110,9 +110,7 @@ class ServedCluster:
         if self._audit_every:
             self.auditor.start()
             self._stack.callback(self.auditor.stop)
-        _log.info(
-            "watching", extra={"cluster": self.watch.group, "nodes": ",".join(self.watch.names)}
-        )
+        self._log.info("watching", extra={"nodes": ",".join(self.watch.names)})
 
     def stop(self) -> None:
         """Stop monitoring and close the connections."""
@@ -151,7 +149,9 @@ class ServedCluster:
             metric_values = self._past_drills.metric_values(described, pause_end)
         except UsageError as error:
             if self.state_readable:
-                _log.error("cannot read the metrics of past drills", extra={"error": error.message})
+                self._log.error(
+                    "cannot read the metrics of past drills", extra={"error": error.message}
+                )
             self.state_readable = False
             return MetricValues()
         self.state_readable = True

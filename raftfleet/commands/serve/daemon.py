@@ -34,6 +34,7 @@ lazy from raftfleet.journal import Recorder
 lazy from raftfleet.judge.metrics.definition import Labels
 lazy from raftfleet.util.clock import Clock
 
+from .log import cluster_logger
 from .timetable import Timetable
 lazy from .pause import PauseWatcher
 lazy from .self_metrics import SelfMetrics
@@ -290,7 +291,8 @@ class Daemon:
 
     def _skip(self, name: str, reason: str, detail: str) -> None:
         self._self_metrics.skipped(name, reason)
-        _log.warning("schedule skipped", extra={"schedule": name, "reason": reason, "why": detail})
+        fields = {"schedule": name, "reason": reason, "why": detail}
+        cluster_logger(self._scheduled[name].cluster).warning("schedule skipped", extra=fields)
 
     def _run_next(self, name: str) -> ExitCode | None:
         """Run the drills of the named schedule, and return their exit code.
@@ -326,19 +328,19 @@ class Daemon:
         return ("locked", f"by {holder}") if holder else ("", "")
 
     def _run(self, schedule: Schedule) -> DrillResult:
-        cluster = self._clusters[schedule.cluster]
+        cluster, log = self._clusters[schedule.cluster], cluster_logger(schedule.cluster)
         self._self_metrics.active = schedule.name
         cluster.watch.paused.set()
         began = self._clock.monotonic()
-        _log.info(
+        log.info(
             "drill begins", extra={"schedule": schedule.name, "drills": "+".join(schedule.drills)}
         )
         try:
             result = self._runner(schedule, self)
         except RaftfleetError as error:
             result = DrillResult(error.exit_code, message=str(error))
-        except Exception as error:  # noqa: BLE001 - a bug fails one run, not the daemon
-            _log.exception("internal error in raftfleet", extra={"schedule": schedule.name})
+        except Exception as error:  # a bug fails one run, not the daemon
+            log.exception("internal error in raftfleet", extra={"schedule": schedule.name})
             result = DrillResult(ExitCode.DEFECT, message=f"internal error in raftfleet: {error!r}")
         finally:
             live, self._live = self._live, None
@@ -347,12 +349,12 @@ class Daemon:
             cluster.watch.paused.clear()
             self._self_metrics.active = None
         self._self_metrics.ran(schedule.name, result.result)
-        log = _log.info if result.code is ExitCode.PASSED else _log.warning
+        level = logging.INFO if result.code is ExitCode.PASSED else logging.WARNING
         seconds = f"{self._clock.monotonic() - began:.1f}"
         fields = {"schedule": schedule.name, "result": result.result, "seconds": seconds}
         fields |= {"run": result.run} if result.run else {}
         fields |= {"why": result.message} if result.message else {}
-        log("drill ended", extra=fields)
+        log.log(level, "drill ended", extra=fields)
         if result.damage:
             cluster.suspension.begin(f"{result.damage} in {result.run}")
         return result

@@ -10,7 +10,9 @@ from raftfleet.journal import events as ev
 from raftfleet.util.debug_log import TRACEBACK_HINT, debug_handler, format_exception
 from raftfleet.util.redaction import redact
 
-__all__ = ["ClusterLog", "log_to"]
+type Log = logging.LoggerAdapter[logging.Logger]
+
+__all__ = ["ClusterLog", "Log", "cluster_logger", "log_to"]
 
 _log = logging.getLogger(__name__)
 _USUAL = vars(logging.makeLogRecord({})).keys() | {"message", "asctime"}
@@ -62,6 +64,11 @@ def log_to(file: TextIO) -> logging.Handler:
     return handler
 
 
+def cluster_logger(cluster: str) -> Log:
+    """Return a logger whose lines name a cluster, because node names are unique only within one."""
+    return logging.LoggerAdapter(_log, {"cluster": cluster}, merge_extra=True)
+
+
 def _quoted(text: str) -> str:
     """Escape control characters in a log value, and quote it if necessary."""
     if _PLAIN.fullmatch(text):
@@ -77,8 +84,8 @@ def _escaped(match: re.Match[str]) -> str:
 class ClusterLog:
     """A listener for `Recorder.subscribe` that logs node outages and leader changes."""
 
-    def __init__(self, recorder: Recorder) -> None:
-        self._recorder = recorder
+    def __init__(self, recorder: Recorder, log: Log) -> None:
+        self._recorder, self._log = recorder, log
         self._unresponsive: set[str] = set()
         self._leaders: dict[str, tuple[str, int]] = {}
 
@@ -88,21 +95,21 @@ class ClusterLog:
             case ev.StatusMissed():
                 if event.node not in self._unresponsive:
                     self._unresponsive.add(event.node)
-                    _log.warning(
+                    self._log.warning(
                         "node is not responding", extra={"node": event.node, "reason": event.reason}
                     )
             case ev.StatusSeen():
                 if event.node in self._unresponsive:
                     self._unresponsive.discard(event.node)
-                    _log.info("node is responding again", extra={"node": event.node})
+                    self._log.info("node is responding again", extra={"node": event.node})
                 self._log_leader_changes()
             case ev.NodeFound(incarnation=None):
-                _log.warning("node is not running", extra={"node": event.node})
+                self._log.warning("node is not running", extra={"node": event.node})
             case ev.MembershipCompared(unlisted=unlisted) if unlisted:
                 fields = {"members": ",".join(unlisted.names), "hint": unlisted.advice}
-                _log.warning("members are not in the inventory", extra=fields)
+                self._log.warning("members are not in the inventory", extra=fields)
             case ev.NodeExited():
-                _log.warning("node exited", extra={"node": event.node, "status": event.status})
+                self._log.warning("node exited", extra={"node": event.node, "status": event.status})
             case _:
                 return
 
@@ -112,7 +119,7 @@ class ClusterLog:
             leader = cluster_state.leader(group)
             if leader is not None and self._leaders.get(group) != (leader.node, leader.term):
                 self._leaders[group] = (leader.node, leader.term)
-                _log.info(
+                self._log.info(
                     "leader observed",
                     extra={"group": group, "leader": leader.node, "term": leader.term},
                 )

@@ -38,9 +38,9 @@ raftfleet serve
 
 /                     the schedules, and the history of all drills
 /runs/RUN             the report of a run
-/metrics              metrics of the monitored cluster, past drills and this process
+/metrics              metrics of the monitored clusters, past drills and this process
 /probe?target=GROUP   checks the nodes of an inventory group on demand
-/-/healthy            200 while the cluster is being monitored
+/-/healthy            200 while the clusters are being monitored
 /-/ready              200 once every node and host has been checked"""
 
 

@@ -1,6 +1,5 @@
 """The metrics of past drills, which files preserve across restarts of `serve`."""
 
-import logging
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -14,11 +13,10 @@ from raftfleet.judge.metrics.publication import Publication
 lazy from raftfleet.journal.events import ClusterDescribed
 lazy from raftfleet.judge.metrics.definition import Labels
 
+from .log import cluster_logger
 lazy from .serve_yml import Schedule
 
 __all__ = ["PastDrills"]
-
-_log = logging.getLogger(__name__)
 
 
 class PastDrills:
@@ -77,5 +75,6 @@ class PastDrills:
             self._version, self._error = version, ""
         except HistoryError as error:
             if error.message != self._error:
-                _log.error("cannot read the history", extra={"error": error.message})
+                fields = {"error": error.message}
+                cluster_logger(described.cluster).error("cannot read the history", extra=fields)
             self._error = error.message

@@ -25,7 +25,7 @@ from .cluster import ServedCluster
 from .configuration import Configuration, Undiscovered, discover, read_configuration
 from .daemon import Daemon, DrillResult
 from .discovery_retry import FIRST_PAUSE, LONGEST_PAUSE
-from .log import log_to
+from .log import cluster_logger, log_to
 from .pages import Pages
 from .pause import PauseWatcher
 from .report_token import TOKEN_FILE, stored_token
@@ -230,8 +230,8 @@ class _Server:
         _log.info("settings", extra={"source": describe_source(settings)})
         for schedule in settings.schedules:
             fields = {"schedule": schedule.name, "next": _utc(schedule.when.after(now))}
-            described = _described(schedule, self._files, now).items()
-            _log.info(
+            described = describe_schedule(schedule, now).items()
+            cluster_logger(schedule.cluster).info(
                 "schedule", extra=fields | {key: "; ".join(lines) for key, lines in described}
             )
         for warning in self._files.warnings:
@@ -313,7 +313,7 @@ class _Server:
             except RaftfleetError as error:
                 _log.error("discovery failed", extra={"cluster": name, "error": str(error)})
             except Exception:  # noqa: BLE001 - a bug fails one attempt, not the daemon
-                _log.exception("internal error in raftfleet")
+                _log.exception("internal error in raftfleet", extra={"cluster": name})
         return self._clusters
 
     def _discovered_again(self, name: str) -> Session | None:

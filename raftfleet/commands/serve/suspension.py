@@ -1,6 +1,5 @@
 """Decides whether a run has damaged the cluster, and stores the resulting suspension of drills."""
 
-import logging
 import os
 from collections.abc import Callable
 from contextlib import suppress
@@ -20,11 +19,10 @@ from raftfleet.util.directories import make_directory
 from raftfleet.util.redaction import redact
 lazy from raftfleet.judge.verdict import Judgement
 
+from .log import cluster_logger
 lazy from .watch import ClusterMonitor
 
 __all__ = ["Served", "Suspension", "reason_to_suspend"]
-
-_log = logging.getLogger(__name__)
 
 
 def reason_to_suspend(
@@ -66,6 +64,7 @@ class Suspension:
 
     def __init__(self, directory: Path, cluster: str) -> None:
         self.cluster, self._path = cluster, directory / f"{quote(cluster, safe='')}.suspended"
+        self._log = cluster_logger(cluster)
         self._unsaved = ""
 
     @property
@@ -108,13 +107,12 @@ class Suspension:
             write_file(self._path, f"{redact(reason)}\n".encode(), durable=True)
         except (OSError, RaftfleetError) as error:
             self._unsaved = "" if os.path.lexists(self._path) else reason
-            _log.error("cannot store the suspension", extra={"error": str(error)})
+            self._log.error("cannot store the suspension", extra={"error": str(error)})
         self.log()
 
     def log(self) -> None:
         """Log the suspension, if there is one."""
         if reason := self.reason:
-            _log.error(
-                "scheduled drills suspended",
-                extra={"why": reason, "hint": self.advice, "cluster": self.cluster},
+            self._log.error(
+                "scheduled drills suspended", extra={"why": reason, "hint": self.advice}
             )

@@ -7,7 +7,6 @@ Monitoring cannot change the cluster. Hosts accept changes only from a run that 
 cluster, and the monitor never takes that lock.
 """
 
-import logging
 import threading
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
@@ -27,12 +26,10 @@ lazy from raftfleet.systems import Node, System
 lazy from raftfleet.transport import Transport
 lazy from raftfleet.util.clock import Clock
 
-from .log import ClusterLog
+from .log import ClusterLog, cluster_logger
 from .retry import RetryingTransport, reason_of
 
 __all__ = ["ClusterMonitor"]
-
-_log = logging.getLogger(__name__)
 
 KEPT = 1000
 """The number of recent events that a watch keeps in memory."""
@@ -79,7 +76,6 @@ class ClusterMonitor:
         self.group = group
         self.recorder = Recorder(None, clock, keep=KEPT)
         self.paused = threading.Event()
-        self.recorder.subscribe(ClusterLog(self.recorder))
         self.live = Live(self.recorder, clock)
         self.host_errors: dict[str, tuple[str, str]] = {}
         self._clock = clock
@@ -98,6 +94,8 @@ class ClusterMonitor:
             root=root,
             holder=Holder.ourselves("serve", clock.wall()),
         )
+        self._log = cluster_logger(self.cluster.display_name)
+        self.recorder.subscribe(ClusterLog(self.recorder, self._log))
         self._hosts_checked = False
         self._stack = ExitStack()
         self._thread = Background("hosts", clock)
@@ -235,14 +233,14 @@ class ClusterMonitor:
             self._note_trouble(name, "failed", error)
         else:
             if self.host_errors.pop(name, None):
-                _log.info("host is back", extra={"node": name})
+                self._log.info("host is back", extra={"node": name})
 
     def _note_trouble(self, name: str, reason: str, error: RaftfleetError) -> None:
         previous = self.host_errors.get(name)
         self.host_errors[name] = (reason, error.message)
         if previous is None or previous[0] != reason:
             hint = {"hint": error.hint} if error.hint else {}
-            _log.warning(
+            self._log.warning(
                 "host check failed",
                 extra={"node": name, "reason": reason, "error": error.message, **hint},
             )

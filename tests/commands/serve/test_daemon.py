@@ -412,7 +412,7 @@ def test_damage_suspends_drills_until_its_file_is_deleted(lines: io.StringIO) ->
     restarted = Scene()
     watched(restarted, 2)
     assert not restarted.ran
-    assert lines.getvalue().count('suspended" why="writes were lost in run-1"') == 2
+    assert lines.getvalue().count('suspended" cluster=eu/raft why="writes were lost in run-1"') == 2
     reloaded = Scene(files={"a": HOUR})
     reloaded.daemon._on_hangup(signal.SIGHUP, None)
     watched(reloaded, 2)

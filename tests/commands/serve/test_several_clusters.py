@@ -100,7 +100,7 @@ def test_a_cluster_that_cannot_be_discovered_joins_the_others_later(monkeypatch,
         start._stop(server._clusters.values())
 
 
-def test_only_the_schedules_of_an_unusable_cluster_are_skipped() -> None:
+def test_only_the_schedules_of_an_unusable_cluster_are_skipped(lines) -> None:
     scene = Scene(every={"a": 3600.0, "b": 3600.0, "c": 3600.0}, runs=2)
     scene.clusters["damaged"] = SimpleNamespace(
         suspension=SimpleNamespace(obstacle=lambda: "writes were lost", log=lambda: None)
@@ -113,3 +113,20 @@ def test_only_the_schedules_of_an_unusable_cluster_are_skipped() -> None:
     scene.daemon.run()
     assert [name for name, _ in scene.ran] == ["c", "c"]
     assert scene.count("skips", "a", "probe") == scene.count("skips", "b", "unreachable") == 2
+    assert 'msg="schedule skipped" cluster=damaged schedule=a ' in lines.getvalue()
+    assert len(re.findall(r'msg="drill \w+" cluster=\S+ schedule=c ', lines.getvalue())) == 4
+
+
+@pytest.mark.parametrize(
+    ("names", "first"), [(["east"], "Drills and their risk"), (["east", "west"], "Cluster")]
+)
+def test_each_column_of_the_schedules_has_a_heading(listener, names, first) -> None:
+    run = options_for(*names, schedules=NIGHTLY % ", cluster: east")
+    options = start.ServeOptions(run=run, config=Path("serve.yml"), report_access="all")
+    files = read_configuration(run, options.config)
+    page = start._Server(options, files, start.WebConfig(), listener)._pages(
+        Request("GET", "/", {})
+    )
+    _, header, row = page.body.decode().partition("</table>")[0].split("<tr>")
+    assert header.startswith(f"<th>Schedule<th>{first}<th>")
+    assert header.count("<th>") == row.count("<td>")

@@ -133,8 +133,8 @@ def test_a_node_that_dies_and_comes_back(
     trio.start(["n3"])
     until(lambda: watch.health_problem() is None, "its return")
     output = lines.getvalue()
-    assert 'msg="node is not responding" node=n3' in output
-    assert 'msg="node is responding again" node=n3' in output
+    assert 'msg="node is not responding" cluster=bench node=n3' in output
+    assert 'msg="node is responding again" cluster=bench node=n3' in output
     assert watch.alive
 
 
@@ -170,7 +170,7 @@ def test_an_unreachable_host_is_reported_and_noticed_when_it_is_back(
     gates["n2"].shut = None
     until(lambda: not watch.host_errors, "its return")
     until(lambda: "host is back" in lines.getvalue(), "its line, which follows")
-    assert 'msg="host is back" node=n2' in lines.getvalue()
+    assert 'msg="host is back" cluster=bench node=n2' in lines.getvalue()
 
 
 def test_the_lock_of_another_controller_is_seen(
