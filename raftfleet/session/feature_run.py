@@ -6,9 +6,12 @@ from dataclasses import replace
 
 from msgspec import field
 
-from raftfleet.audit import RuleSet, load_rules
+from raftfleet.audit import RuleSet, Target, collect, evaluate, load_rules
 from raftfleet.cluster.api.node_tunnels import NodeTunnels
 from raftfleet.features import provided_classes
+from raftfleet.products import product_sections
+from raftfleet.project.audit_settings import is_audit_enabled
+from raftfleet.project.cluster_variables import cluster_names
 from raftfleet.util.record import Record
 from raftfleet.workload.participants import Participant, Participants
 lazy from raftfleet.cluster import Control
@@ -47,12 +50,32 @@ class RunContext(Record, frozen=True):
     is_unproven: IsUnproven
     limits: tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]] = ({}, {})
     _rules: dict[str, RuleSet] = field(default_factory=dict)
+    _doomed: dict[str, str] = field(default_factory=dict)
 
     def audit_rules(self, system: System) -> RuleSet:
         """Return the audit's facts and rules for a product. They are loaded once per run."""
         if system.name not in self._rules:
             self._rules[system.name] = load_rules(system, self.fleet.system_folders)
         return self._rules[system.name]
+
+    def why_doomed(self, control: Control, client: str) -> str:
+        """Return why the cluster's configuration cannot serve a client during a fault, or "".
+
+        ``client`` is "standard" or the name of a messaging client. The section `doomed_clients` of
+        `product.yml` names the audit rules that show this. They are evaluated once per run.
+        """
+        declared = product_sections("doomed_clients").get(control.system.name, {})
+        names = {*declared.get(client, ())} - {*cluster_names(self.fleet, "raft_ignore_findings")}
+        if names and client not in self._doomed and is_audit_enabled(self.fleet):
+            rules = self.audit_rules(control.system).only(lambda rule: rule.name in names)
+            name, topology = self.related.selected_name, self.related.topology()
+            facts = collect(Target(name=name, cluster=control.cluster, topology=topology), rules)
+            self._doomed[client] = "; ".join(
+                f"{finding.observations[0]}, so {finding.consequence}. "
+                f"To run the client anyway, pass `--ignore-finding {finding.rule}`"
+                for finding in evaluate(facts, rules).findings
+            )
+        return self._doomed.get(client, "")
 
     def node_tunnels(self, nodes: Sequence[Node]) -> NodeTunnels:
         """Return the SSH tunnels with which a client reaches each node through that node's host."""

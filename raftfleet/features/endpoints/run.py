@@ -65,9 +65,13 @@ class EndpointsRun(FeatureRun):
         self.standard_client()
 
     def omissions(self, control: Control) -> Iterator[str]:
-        """Yield what the standard client is missing, such as its library or a password."""
-        if (client := self.standard_client()) and (obstacle := client.obstacle(control.nodes)):
+        """Yield what the standard client is missing, such as its library or a replicated topic."""
+        client = self.standard_client()
+        if client and (obstacle := client.obstacle(control.nodes) or self._why_doomed(control)):
             yield f"drills will not measure the standard client's outage, because {obstacle}"
+
+    def _why_doomed(self, control: Control) -> str:
+        return self.run.why_doomed(control, "standard")
 
     def describe(self, say: Callable[[str], None], *, rehearse: bool) -> Iterable[ExitCode]:
         """Print each client endpoint that drills would write to."""
@@ -85,7 +89,8 @@ class EndpointsRun(FeatureRun):
             return None
         stop = self.run.signals.stop
         warn = partial(self._warn_of_unchecked_limit, drill)
-        standard = StandardParticipant(client, control, drill, stop, warn) if client else None
+        doom = partial(self._why_doomed, control)
+        standard = StandardParticipant(client, control, drill, stop, warn, doom) if client else None
         if not endpoints:
             return standard
         return Participants(

@@ -23,7 +23,8 @@ __all__ = ["StandardParticipant"]
 class StandardParticipant(Participant):
     """Writes with the standard client for as long as the drill writes directly to the nodes.
 
-    ``warn`` receives the reason if the client is configured, but cannot run.
+    ``warn`` receives the reason if the client is configured, but cannot run. ``why_doomed`` returns
+    the reason if the cluster's configuration cannot serve the client during a fault.
     """
 
     def __init__(
@@ -33,8 +34,9 @@ class StandardParticipant(Participant):
         drill: Declaration,
         stop: threading.Event,
         warn: Callable[[str], None],
+        why_doomed: Callable[[], str],
     ) -> None:
-        self._warn = warn
+        self._warn, self._why_doomed = warn, why_doomed
         self._client, self._control, self._drill, self._stop = client, control, drill, stop
         self._is_configured = False
         self._starting: Future[str | None] | None = None
@@ -55,7 +57,7 @@ class StandardParticipant(Participant):
         if self._client.declared.publishes and cluster.simulated():
             return "the simulator carries no messages"
         self._is_configured = self._client.is_configured(nodes)
-        if obstacle := self._client.obstacle(nodes):
+        if obstacle := self._client.obstacle(nodes) or self._why_doomed():
             return obstacle
         self._through = StandardTraffic(
             self._client.endpoint(nodes, self._leader().name, self._drill.budget.get("outage")),

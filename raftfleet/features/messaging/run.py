@@ -136,6 +136,9 @@ class MessagingRun(FeatureRun):
     def join(self, control: Control, drill: Declaration) -> Participant:
         """Return the drill's producers and consumers, which its tasks can also start."""
         selection = self.selection(control.cluster.settings.nodes)
+        for workload in selection.workloads:
+            if workload.optional and (reason := self.run.why_doomed(control, workload.name)):
+                selection = selection.without(workload, reason, control.system)
         return DrillMessaging(selection, control, drill, self.run.signals.stop)
 
     def plan(self, cluster: DryRunCluster, drill: Declaration) -> Participant:

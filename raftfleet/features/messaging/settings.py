@@ -129,6 +129,14 @@ class Selection:
         """Return whether a drill runs the workloads: on request, or in place of direct writes."""
         return drill.writes or self.requested or not (system.writes or drill.why_unverified)
 
+    def without(self, workload: Workload, reason: str, system: System) -> Selection:
+        """Return the selection in which a workload is omitted for this reason."""
+        omitted = MessagingOmitted(
+            workloads=(workload.name,), reason=reason, covered=system.writes_cover
+        )
+        others = tuple(other for other in self.workloads if other is not workload)
+        return replace(self, workloads=others, omitted=(*self.omitted, omitted))
+
     def workload(self, name: str) -> Workload:
         """Return the workload of the named messaging client, even if drills do not select it.
 

@@ -12,6 +12,11 @@ standard_client:
     "": >-
       It waited for its topics to get new leaders. That takes `meta_runtime.heartbeat_timeout_ms`, and needs a
       `runtime.default_topic_replica_num` of at least 2
+# The topics of these clients get the cluster's default number of replicas.
+doomed_clients: {standard: [unreplicated-topics], mqtt: [unreplicated-topics]}
+log_analysis:
+  known_defects: [snapshot-empty, stale-cache, exit-during-start]
+  observation_period: 30   # the leader then unregisters a node that sends no heartbeats
 compared_settings:
   timeouts: ["*heartbeat*", "*raft*"]
   durability: ["*replica*"]
