@@ -82,7 +82,7 @@ class AttemptResult(msgspec.Struct, frozen=True, kw_only=True):
         outage: The longest write outage, without the time in which the drill left no quorum.
         outage_of: The client that had this outage, such as "endpoint app", or "" for the nodes.
         exit: The longest exit latency after a request to shut down.
-        exits: The same for each node, slowest node first.
+        exits: The longest exit latency of each node, slowest node first.
         latency: The p99 write latency that counts against `max_latency`, if that limit is set.
         data_loss: The longest period whose acknowledged writes were lost.
         data_loss_writes: The most acknowledged writes that one client lost.

@@ -81,14 +81,16 @@ class Exit(Record, frozen=True):
         return ""
 
     @property
-    def shutdown_time(self) -> Interval | None:
-        """The exit latency that `max_exit` limits. It has no upper bound if the process kept running.
-
-        It is None after SIGKILL, after a signal during startup, and if no signal was sent.
-        """
-        if self.latency is None or self.signal == "KILL" or self.late:
+    def stop_time(self) -> Interval | None:
+        """The exit latency after a signal other than SIGKILL. It is unbounded without an exit."""
+        if self.latency is None or self.signal == "KILL":
             return None
         return Interval(self.latency.lo, math.inf) if self.kind is ExitClass.NONE else self.latency
+
+    @property
+    def shutdown_time(self) -> Interval | None:
+        """The `stop_time` that `max_exit` limits. It is None after a signal during startup."""
+        return None if self.late else self.stop_time
 
 
 def plain_signal(name: str) -> str:

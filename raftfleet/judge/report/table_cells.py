@@ -20,7 +20,7 @@ def table_cells(drill: DrillSummary) -> dict[str, str]:
     """Return a drill's row in the terminal's table, which has only room for upper bounds."""
     cells, slowest = _cells(drill), drill.slowest
     if slowest and slowest.elected and not (slowest.unobserved or drill.only_handovers):
-        cells["failover"] = duration_range(_upper_bound(slowest.elected))
+        cells["failover"] = duration_range(_upper_bound(drill.timings["failover"].bounds))
     exit_ = None if drill.unclean or drill.damaged else drill.timings.get("exit")
     if exit_ and not exit_.bounds.imprecise:
         cells["exits"] = precise_range(_upper_bound(exit_.bounds))
@@ -35,6 +35,8 @@ def _cells(drill: DrillSummary) -> dict[str, str]:
     expected, loss = "-", drill.loss
     if drill.slowest and (drill.slowest.predicted or drill.failover_limit):
         expected = {Verdict.PASS: "yes", Verdict.FAIL: "no"}.get(expected_text(drill)[1], "unknown")
+        if expected == "yes" and hidden_failover(drill):
+            expected = "unknown"
     cells = {
         "drill": one_line(listed_name(drill.drill)),
         "target": drill.target or "-",

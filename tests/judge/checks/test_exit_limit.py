@@ -4,6 +4,7 @@ import json
 lazy from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.commands.validate.record import Attempt
 from raftfleet.commands.validate.result import attempt_result
@@ -97,3 +98,22 @@ def test_a_percentile_of_repeated_runs_can_be_limited(limit: int, checks: list[s
     series = Series("series", 8, (PercentileLimit("exit", 50, limit, "an option"),), (run,) * 8)
     assert "exit" in series.measures
     assert [finding.check for finding in series.findings] == checks
+
+
+def test_an_exit_during_a_start_is_shown_but_not_limited() -> None:
+    story = limited(1).stop("n2", took=0.25).spawn("n2").let(0.5).stop("n2", took=4.1).start("n2")
+    journal = story.end().journal()
+    assert table_cells(judge(journal).summary.whole)["exits"] == "4.10 s"
+    assert exit_row(journal).text == (
+        "2 clean exits (n2 4.09-4.11 s), the slowest during a start; "
+        "your limit of 1 s is met (it does not apply to a node that is starting)"
+    )
+
+
+def test_a_hidden_failover_leaves_the_table_without_an_upper_bound() -> None:
+    story = Story().running().drill("leader-moves").stop("n1").let(3).elect("n2", term=2)
+    whole = judge(story.start("n1").end().journal()).summary.whole
+    hidden = replace(whole.failovers[0], unobserved=True)
+    cells = table_cells(replace(whole, not_replaced=(hidden,)))
+    assert cells["failover"].startswith("> ")
+    assert cells["expected"] != "yes"
