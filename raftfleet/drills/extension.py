@@ -12,6 +12,7 @@ lazy from raftfleet.playbook.extension import PlayInfo
 lazy from raftfleet.systems.protocol import Node, System
 
 lazy from .declaration import Declaration, parse_declaration, resolved, with_limits
+lazy from .log_analysis import with_log_analysis
 lazy from .run import DrillSteps, run_drill
 lazy from .short_outages import with_sufficient_write_rate
 lazy from .time_limits import TimeLimit
@@ -82,4 +83,5 @@ class DrillExtension:
         declaration = replace(declaration, misnamed_limits=self._misnamed(defined))
         limited = with_limits(declaration, variables, *self._limits)
         target = self._target()
+        limited = with_log_analysis(limited, target.system.name, variables)
         return with_sufficient_write_rate(limited, target.system, len(target.nodes), variables)

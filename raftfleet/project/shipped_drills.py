@@ -172,23 +172,29 @@ def _start_step(*, tested: bool = True) -> Step:
     return Step(shipped("playbooks", "start.yml"), tests_start=tested)
 
 
-def full_run(rounds: int | None = None) -> list[Step]:
+def full_run(rounds: int | None = None, given: Mapping[str, Any] = frozendict()) -> list[Step]:
     """Return the playbooks that `raftfleet drill full` runs, in order.
 
     The drills are `a-remove` (for a follower, then for the leader), `b-rejoin`, `d-rolling`,
     `e-stress`, `c-shutdown` and `f-state-machine`. An extra playbook starts the nodes again after
-    `c-shutdown`, which leaves the cluster down.
+    `c-shutdown`, which leaves the cluster down. ``given`` holds the `-e` variables.
     """
+
+    def drill(name: str, analysis: str = "true", **variables: Any) -> Step:
+        return Step(
+            playbook_of(name), {"log_analysis": given.get("log_analysis", analysis), **variables}
+        )
+
     more = {} if rounds is None else {"rounds": rounds}
     return [
-        Step(playbook_of("a-remove"), {"victim": "follower"}),
-        Step(playbook_of("a-remove"), {"victim": "leader"}),
-        Step(playbook_of("b-rejoin")),
-        Step(playbook_of("d-rolling")),
-        Step(playbook_of("e-stress"), more),
-        Step(playbook_of("c-shutdown")),
+        drill("a-remove", victim="follower"),
+        drill("a-remove", victim="leader"),
+        drill("b-rejoin"),
+        drill("d-rolling"),
+        drill("e-stress", **more),
+        drill("c-shutdown"),
         _start_step(),
-        Step(playbook_of("f-state-machine"), more),
+        drill("f-state-machine", "final", **more),
     ]
 
 
@@ -200,7 +206,7 @@ def _build_check(rounds: int, given: Mapping[str, Any], *, clean: bool) -> list[
     """
 
     def drill(name: str, effort: Effort, **variables: Any) -> Step:
-        defaults = {"also_expects": ["returns-to-normal"], "known_defects": ["snapshot-empty"]}
+        defaults = {"also_expects": ["returns-to-normal"]}
         if name == "f-state-machine":
             defaults["also_expects"].append("no-busy-loop")
         else:
@@ -237,7 +243,8 @@ def steps_of(
     more = {} if rounds is None else {"rounds": rounds}
     steps: list[Step] = []
     if clean:
-        steps = [Step(shipped("playbooks", "clean.yml")), _start_step(tested=BUILD_CHECK in names)]
+        is_tested = not SEQUENCES.keys().isdisjoint(names)
+        steps = [Step(shipped("playbooks", "clean.yml")), _start_step(tested=is_tested)]
     elif SEQUENCES.keys() & names:
         steps = [restart_step()]
     if BUILD_CHECK in names and UPGRADE not in names:  # an upgrade begins with the previous build
@@ -259,5 +266,5 @@ def steps_of(
                 *others,
             ]
         else:
-            steps += full_run(rounds) if name == FULL else [Step(playbook_of(name), more)]
+            steps += full_run(rounds, given) if name == FULL else [Step(playbook_of(name), more)]
     return steps

@@ -60,9 +60,8 @@ def test_the_build_check_observes_once_and_keeps_the_variables_of_the_user() -> 
     steps = steps_of(["build-check"], None, clean=False)
     assert sum(step.extra_vars.get("raft_observation_period", 0) for step in steps) == 30
     assert steps[-1].extra_vars["snapshots"] == 1
-    assert steps[-1].extra_vars["known_defects"] == ["snapshot-empty"]
-    strict = steps_of(["build-check"], None, clean=False, given={"known_defects": ""})
-    assert "known_defects" not in strict[-1].extra_vars
+    lenient = steps_of(["build-check"], None, clean=False, given={"also_expects": ""})
+    assert "also_expects" not in lenient[-1].extra_vars
 
 
 def test_the_cluster_is_wiped_only_with_clean() -> None:

@@ -1,6 +1,7 @@
 """Adds a `ViolationWatcher` to each drill."""
 
 from raftfleet.domain.log_rules import LogVerdict
+from raftfleet.drills.log_analysis import known_defects_of
 from raftfleet.errors import UsageError
 from raftfleet.project.cluster_variables import cluster_names, cluster_switch
 from raftfleet.session.feature_run import FeatureRun
@@ -25,9 +26,10 @@ class ViolationsRun(FeatureRun):
             for name in cluster_names(fleet, variable):
                 rules = fleet.system.logs.rules() if fleet.system.logs else ()
                 defects = [rule.name for rule in rules if rule.judge is LogVerdict.PROBLEM]
+                defects = [*dict.fromkeys((*defects, *known_defects_of(fleet.system.name)))]
                 if name not in defects:
                     raise UsageError(
-                        f"`{variable}`: the log rules of {fleet.system.name} have no defect {name!r}",
+                        f"`{variable}`: {fleet.system.name} has no defect {name!r}",
                         hint=f"choose from {', '.join(defects)}" if defects else "remove the entry",
                     )
 

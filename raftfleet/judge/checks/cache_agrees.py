@@ -1,7 +1,8 @@
 """`cache-agrees` (warning): the keys that a node's API lists must match its local data.
 
 A listing that is served from a cache may omit keys that the node has stored. No data is lost,
-but the clients of that node do not see all of it.
+but the clients of that node do not see all of it. If keys are only missing, and a node has been
+away, `known_defects` and `accepted_defects` refer to the finding as `stale-cache`.
 """
 
 from collections.abc import Iterator
@@ -31,7 +32,9 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                 worst[name] = listing
     for name, listing in sorted(worst.items()):
         if _differing(listing):
-            yield Finding(_NAME, Severity.WARNING, _text(name, listing), name, t=listing.t)
+            defect = "stale-cache" if window.returns and not listing.extra.count else ""
+            text = _text(name, listing)
+            yield Finding(_NAME, Severity.WARNING, text, name, t=listing.t, rule=defect)
     if not compared:
         text = "no node's API could list its keys while writes were stopped, so a stale key cache cannot be ruled out"
         yield Finding(_NAME, Severity.GAP, text, hint=HINT_RERUN)

@@ -10,6 +10,9 @@ If `raft_recovery_limit` ends the wait for a shutdown that is still advancing, t
 
 The user's `max_exit` replaces the product's time limit for each node. It applies even if the drill
 does not list this check under `expects:`.
+
+If a node is stopped during its start and exits with status 1, `known_defects` and `accepted_defects`
+refer to the violation as `exit-during-start`.
 """
 
 import math
@@ -168,7 +171,9 @@ def _exit(exit_: Exit, watchdog: float | None) -> Iterator[Finding]:
         # The crash of a node that has just been removed does not affect the cluster.
         removed = exit_.process.ended_by_removal
         severity = Severity.WARNING if removed else Severity.VIOLATION
-        yield Finding("exits-graceful", severity, text, exit_.node, t=t, hint=hint)
+        is_failed_start = exit_.late and (exit_.kind, exit_.status) == (ExitClass.CRASHED, 1)
+        defect = "exit-during-start" if is_failed_start else ""
+        yield Finding("exits-graceful", severity, text, exit_.node, t=t, hint=hint, rule=defect)
 
 
 EXITS_GRACEFUL = Check(

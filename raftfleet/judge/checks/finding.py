@@ -57,7 +57,7 @@ class Finding(Record, frozen=True):
         broken: The nodes that cannot recover from it by themselves.
         loses_writes: Whether it reports lost writes, in a check that also examines other things.
         urgent: Whether the user has to act now, so that the verdict screen never omits it.
-        rule: The name of the log rule that matched the quoted line.
+        rule: The name by which `known_defects` refers to it, usually that of a log rule.
         known_defect: The entry of `known_defects` or `accepted_defects` that explains it.
         untested: If it is a note or warning that the check could not examine everything, the
             reason in a few words. The check's claim is then unknown.

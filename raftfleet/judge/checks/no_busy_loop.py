@@ -15,7 +15,7 @@ lazy from raftfleet.judge.analysis.drill import DrillFacts
 from .finding import Check, Examines, Finding, Severity
 from .traits import Excuse, Stage, Trait, Traits
 
-__all__ = ["NO_BUSY_LOOP"]
+__all__ = ["NO_BUSY_LOOP", "cpu_at_rest"]
 
 _NAME = "no-busy-loop"
 _SETTLES = 5.0
@@ -31,7 +31,16 @@ _SLEEPLESS, _SLEEPLESS_FOR = 0.97, 20.0
 """A thread is spinning if it is runnable for this fraction of this many seconds."""
 
 
-def _judge(window: DrillFacts) -> Iterator[Finding]:
+def cpu_at_rest(window: DrillFacts) -> dict[str, float]:
+    """Return the fraction of one core that each node used while the cluster was idle, if known."""
+    return {
+        node: sum(sample.cpu for sample in samples) / seconds
+        for node, samples in window.derived(_idle_samples).items()
+        if (seconds := sum(sample.t - sample.since for sample in samples)) >= _ENOUGH
+    }
+
+
+def _idle_samples(window: DrillFacts) -> dict[str, list[ev.NodeBusy]]:
     rest: dict[str, list[ev.NodeBusy]] = {}
     absences = [
         absence
@@ -41,8 +50,12 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for sample in window.of(ev.NodeBusy):
         if _at_rest(absences, sample.since) and _at_rest(absences, sample.t):
             rest.setdefault(sample.node, []).append(sample)
+    return rest
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
     for name, node in sorted(window.after.nodes.items()):
-        samples = rest.get(name, [])
+        samples = window.derived(_idle_samples).get(name, [])
         seconds = sum(sample.t - sample.since for sample in samples)
         if seconds < _ENOUGH:
             if node.process is not ProcessState.DOWN:

@@ -14,6 +14,7 @@ So is an unknown error during a shutdown, unless it occurs in three or more shut
 and in most of them.
 """
 
+import math
 from collections.abc import Iterator
 from typing import Final
 
@@ -30,7 +31,7 @@ from .leader_undisturbed import LEADER_UNDISTURBED
 from .logs_clean import about_lines, collected_logs
 from .traits import Excuse, Stage, Traits
 
-__all__ = ["RETURNS_TO_NORMAL"]
+__all__ = ["RETURNS_TO_NORMAL", "is_listed", "missing_peers", "unexplained_lines"]
 
 _NAME: Final = "returns-to-normal"
 _SETTLES: Final = 5.0
@@ -49,10 +50,9 @@ _HINT: Final = "check the registration and the heartbeats of the named node, and
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    if not _is_listed(window):
+    if not is_listed(window):
         return
-    back, has_settled = _all_back(window), _has_settled(window)
-    late = max(back + _SETTLES, (back + window.end) / 2)
+    back, has_settled, late = _all_back(window), _has_settled(window), _late(window)
     for lines in window.log_lines:
         if has_settled and _continues(lines, late):
             text = f"errors continued after all nodes were back: {lines}"
@@ -60,10 +60,32 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         elif severity := _severity(window, lines):
             yield replace(about_lines(window, lines, severity), check=_NAME, has_cause=True)
     if has_settled:
-        yield from _unlisted(window)
+        for node, missing in missing_peers(window).items():
+            if missing:
+                text = f"the node list of {node} is still missing {', '.join(missing)} at the end of the drill"
+                yield Finding(_NAME, Severity.VIOLATION, text, node, t=window.end)
     if not window.faults:
         yield from _stale_caches(window, back)
         yield from _needless_elections(window)
+
+
+def unexplained_lines(window: DrillFacts) -> list[LogLines]:
+    """Return the lines that are not known to be benign, or not at the time when they were logged."""
+    late = _late(window) if _has_settled(window) else math.inf
+    return [
+        lines
+        for lines in window.log_lines
+        if lines.unexpected
+        or lines.is_defect
+        or _severity(window, lines)
+        or _continues(lines, late)
+    ]
+
+
+def _late(window: DrillFacts) -> float:
+    """Return the time by which the symptoms of all faults have to be over."""
+    back = _all_back(window)
+    return max(back + _SETTLES, (back + window.end) / 2)
 
 
 def _severity(window: DrillFacts, lines: LogLines) -> Severity | None:
@@ -94,7 +116,8 @@ def _is_shutdown_race(window: DrillFacts, lines: LogLines) -> bool:
     return None not in affected and len(affected) < max(_SYSTEMATIC, len(stops) // 2 + 1)
 
 
-def _is_listed(window: DrillFacts) -> bool:
+def is_listed(window: DrillFacts) -> bool:
+    """Return whether a drill expects or forbids this check."""
     return _NAME in {*window.drill.expects, *window.drill.forbids}
 
 
@@ -155,17 +178,15 @@ def _needless_elections(window: DrillFacts) -> Iterator[Finding]:
 
 def _examined_logs(window: DrillFacts) -> int:
     is_complete = _has_settled(window) or not (window.drill.watch or window.cut)
-    return collected_logs(window) if _is_listed(window) and is_complete else 0
+    return collected_logs(window) if is_listed(window) and is_complete else 0
 
 
-def _unlisted(window: DrillFacts) -> Iterator[Finding]:
+def missing_peers(window: DrillFacts) -> dict[str, tuple[str, ...]]:
+    """Return the running nodes that each running node's list omits at the end of a drill."""
     reads = window.run.journal.of(ev.PeersRead)
     latest = {read.node: read.peers for read in reads if read.t <= window.end}
     live = {*window.after.live()}
-    for node in sorted(live & latest.keys()):
-        if missing := sorted(live - {*latest[node]}):
-            text = f"the node list of {node} is still missing {', '.join(missing)} at the end of the drill"
-            yield Finding(_NAME, Severity.VIOLATION, text, node, t=window.end)
+    return {node: (*sorted(live - {*latest[node]}),) for node in sorted(live & latest.keys())}
 
 
 RETURNS_TO_NORMAL = Check(

@@ -27,6 +27,8 @@ def _selected(window: DrillFacts) -> dict[str, bool]:
         if drill.standard and standard.applies(window)
     }
     selected |= dict.fromkeys((*drill.expects, *drill.forbids), True)
+    if "returns-to-normal" in selected:  # also in a drill that is too short to rule it out
+        selected.setdefault("no-busy-loop", False)
     for name in SAFETY:
         # An observed restore is allowed to lose the writes that followed its backup.
         if drill.run_kind.records_changes or name not in OF_DATA:

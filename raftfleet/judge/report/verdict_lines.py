@@ -27,6 +27,7 @@ from .unknown_claims import UNKNOWN, describe_unknowns
 from .verdict_cluster import cluster_rows
 from .verdict_limits import limit_rows
 from .verdict_load import describe_write_rate
+from .verdict_logs import analysis_rows
 from .verdict_loss import loss_row
 
 __all__ = [
@@ -105,6 +106,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         *(row for report in feature_reports() for row in report.rows(whole)),
         *_load(summary),
         loss_row(whole),
+        *analysis_rows(summary.analyses),
     ]
     answers.sort(key=lambda row: row.place)
     answers += limit_rows(whole.limits)
@@ -364,6 +366,8 @@ def _exit_row(drill: DrillSummary) -> ResultRow:
     (text, verdict), limit = _exits(drill), drill.exit_limit
     if limit and limit.counted:
         text, verdict = with_limit(text, verdict, limit)
+        if any(exit_.late and exit_.stop_time for exit_ in drill.exits):
+            text += " (it does not apply to a node that is starting)"
     elif limit:
         text += f"; no shutdown was measured, so your limit of {limit.seconds:g} s does not apply"
     is_timing = bool(drill.exit_latencies or (limit and limit.counted))
@@ -413,6 +417,8 @@ def _clean(drill: DrillSummary, exits: Sequence[Exit]) -> str:
     if len(exits) == 1:
         took = f" in {precise_range(slowest.latency)}" if slowest.latency else ""
         return f"{slowest.node} exited cleanly{took}{because}"
+    if slowest.late and not because:
+        return f"{len(exits)} clean exits{_latency_by_node(drill)}, the slowest during a start"
     return f"{len(exits)} clean exits{_latency_by_node(drill)}{because and f', long{because}'}"
 
 

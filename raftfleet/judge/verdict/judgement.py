@@ -50,6 +50,7 @@ from .explained_by_faults import explained_by_faults
 from .final_health import health_findings
 from .incomplete_runs import damage
 from .limits import judge_limits, limit_findings, misnamed_limits
+from .log_analysis import analyse_nodes
 from .log_hints import log_hints
 from .measure import measure
 from .new_errors import new_errors
@@ -215,6 +216,7 @@ def _drill(window: DrillFacts, final: FinalState | None) -> DrillJudgement:
         limits=limits,
         unchanged_leaders=window.derived(unchanged_leaders),
         lost_contact=window.observation_gaps.lost_contact,
+        analyses=() if refusal else tuple(analyse_nodes(window)),
         enforced=enforced_checks(window),
         claims=(
             *check_claims(window, (*checked, *unhealthy), coverage),

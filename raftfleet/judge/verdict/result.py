@@ -29,6 +29,7 @@ lazy from raftfleet.judge.analysis.operations import Operation
 lazy from raftfleet.judge.analysis.rejoins import Rejoin
 lazy from raftfleet.judge.analysis.write_rate import WriteRate
 
+from .log_analysis import NodeAnalysis, combined_analyses
 from .measure import TIMED
 from .measured import Measured
 from .request import REQUEST, NotRun
@@ -91,6 +92,8 @@ class DrillJudgement(Measured, frozen=True, dict=True):
     write_rate: WriteRate | None = None
     roles: tuple[str, ...] = ()
     """The roles of the nodes into which faults were injected, such as "leader"."""
+    analyses: tuple[NodeAnalysis, ...] = ()
+    """The log analysis of each node, if the drill expects `returns-to-normal`."""
     enforced: tuple[str, ...] = ()
     """The checks whose violations fail the drill."""
     claims: tuple[Claim, ...] = ()
@@ -224,6 +227,7 @@ def _summarize_run(judgement: Judgement) -> VerdictSummary:
         recommendations=judgement.recommendations,
         broken_nodes=judgement.broken_nodes,
         not_run=judgement.not_run,
+        analyses=combined_analyses(each for drill in judgement.drills for each in drill.analyses),
         **asdict(judgement.ending),
     )
 

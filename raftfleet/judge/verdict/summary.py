@@ -4,11 +4,13 @@ Whatever two outputs show is decided here. `Judgement.summary` holds the result,
 terminal, HTML, Markdown, JUnit, JSON, `validate` and `raftfleet.drill()` only format it.
 """
 
+import math
 from collections.abc import Mapping
 
 from msgspec.structs import replace
 
 from raftfleet.domain.claims import Claim, UnknownClaim, unknowns
+from raftfleet.domain.values import Interval
 from raftfleet.judge.analysis.contribution import DataLoss, LossKind
 from raftfleet.judge.analysis.exits import Exit, ExitClass
 from raftfleet.judge.analysis.loss_origins import LossOrigin, direct_path
@@ -16,7 +18,6 @@ from raftfleet.judge.analysis.measurements import APPLICATION, Longest, Owner, l
 from raftfleet.judge.analysis.spans import longest_of
 from raftfleet.util.record import Record
 lazy from raftfleet.domain.recommendations import Recommendation
-lazy from raftfleet.domain.values import Interval
 lazy from raftfleet.judge.analysis.failovers import Failover
 lazy from raftfleet.judge.analysis.final_state import FinalState
 lazy from raftfleet.judge.analysis.operations import Operation
@@ -27,6 +28,7 @@ lazy from raftfleet.judge.checks.finding import Finding
 from .measured import Measured
 from .verdicts import Verdict
 lazy from .limits import LimitResult
+lazy from .log_analysis import NodeAnalysis
 lazy from .request import NotRun
 
 __all__ = ["DrillSummary", "Ending", "Limit", "VerdictSummary", "is_clean"]
@@ -152,9 +154,12 @@ class DrillSummary(Measured, frozen=True):
         """The longest failover, outage and exit latency, and each further value of the history."""
         timings = {}
         if (slowest := self.slowest) and slowest.elected:
-            timings["failover"] = Longest(slowest.elected, Owner("", slowest.group))
+            is_open = any(failover.unobserved for failover in self.not_replaced)
+            bounds = Interval(slowest.elected.lo, math.inf) if is_open else slowest.elected
+            timings["failover"] = Longest(bounds, Owner("", slowest.group))
         for node, took in [*self.exit_latencies.items()][:1]:
-            timings["exit"] = Longest(took, Owner("", node))
+            with_unobserved = longest_of([took, self.longest["exit"]]) or took
+            timings["exit"] = Longest(with_unobserved, Owner("", node))
         keys = dict.fromkeys(["outage", *(each.key for each in self.measurements if each.tracked)])
         timings |= {key: it for key in keys if (it := longest(self.measurements, key))}
         return timings | ({"outage": outage} if (outage := self.worst_outage) else {})
@@ -173,7 +178,7 @@ class DrillSummary(Measured, frozen=True):
         """The longest exit latency of each node that was asked to shut down, slowest node first."""
         latencies: dict[str, Interval] = {}
         for exit_ in self.exits:
-            if took := longest_of([latencies.get(exit_.node), exit_.shutdown_time]):
+            if took := longest_of([latencies.get(exit_.node), exit_.stop_time]):
                 latencies[exit_.node] = took
         return dict(sorted(latencies.items(), key=lambda item: -item[1].hi))
 
@@ -233,6 +238,8 @@ class VerdictSummary(Ending, frozen=True):
     """The requested drills that never started."""
     broken_nodes: tuple[str, ...] = ()
     """The nodes that need a repair. No output then suggests another drill."""
+    analyses: tuple[NodeAnalysis, ...] = ()
+    """The log analysis of each node, over the drills that expect `returns-to-normal`."""
 
 
 def _direct_loss(drill: DrillSummary) -> DataLoss:

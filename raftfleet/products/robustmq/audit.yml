@@ -75,7 +75,7 @@ facts:
   replica_data: {function: robustmq.replica_data}
   membership: {applies: running, value: state.voters | flatten | unique | sort}
 
-  # `/health/ready` always fails in 0.4.11, and the other health endpoints always succeed.
+  # `/health/ready` only tests the node's ports, and the other health endpoints always succeed.
   health: {adapter: health}
   objects: {adapter: objects}
   state_launchers: "{'scripts': ['robust-server', 'broker-server'], 'clients': 'robust-ctl'}"
