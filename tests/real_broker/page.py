@@ -1,22 +1,21 @@
-"""Generate the table in docs/products/robustmq.md from the recorded runs.
+"""Generate the table of failing drills in docs/products/robustmq.md from the recorded runs.
 
 `python -m tests.real_broker --judge` updates the page.
 """
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
 from raftfleet.domain.drill_names import listed_name
-from raftfleet.judge.report.table_cells import table_cells
+from raftfleet.judge.verdict import Verdict
 
 from .recorded import recorded_answers, recorded_drills
 
 __all__ = ["PAGE", "page"]
 
 PAGE = Path(__file__).parents[2] / "docs" / "products" / "robustmq.md"
-_FIGURES = ("failover", "outage", "lost")
-_NUMBER = re.compile(r"[\d.]+")
 _TABLE = re.compile(r"(?<=<!-- make real-broker RECORD=1 -->\n).*?(?=\n\n)", re.DOTALL)
 
 
@@ -26,28 +25,13 @@ def page(text: str) -> str:
 
 
 def _lines() -> Iterator[str]:
-    """Yield one row per set of drills with the same outcome, with the range of measurements."""
-    yield "| drills | verdict | failover | outage on the nodes | lost writes | note |"
-    yield "|---|---|---|---|---|---|"
-    notes: dict[str, str] = {}
-    alike: dict[tuple[str, ...], list[tuple[str, dict[str, str]]]] = {}
+    """Yield one row for each cause of a failure."""
+    causes: dict[str, str] = {}
+    drills: dict[str, dict[str, None]] = defaultdict(dict)
     for expected in recorded_drills():
-        if not expected.applies:
-            continue
-        words = table_cells(recorded_answers(expected))
-        notes[expected.drill] = why = notes.get(expected.why.removeprefix("As "), expected.why)
-        kinds = (_NUMBER.sub("", words[name]) for name in _FIGURES)
-        same = (words["verdict"], why, words["expected"], *kinds)
-        name = expected.name.replace(expected.drill, listed_name(expected.drill), 1)
-        alike.setdefault(same, []).append((name, words))
-    for (verdict, why, *_), rows in alike.items():
-        names = ", ".join(f"`{name}`" for name, _ in rows)
-        figures = (_range([words[name] for _, words in rows]) for name in _FIGURES)
-        yield f"| {names} | {verdict} | {' | '.join(figures)} | {why} |"
-
-
-def _range(texts: list[str]) -> str:
-    """Return texts that differ in one number as one text: 32.6 s and 39.8 s are 32.6-39.8 s."""
-    texts = sorted(set(texts), key=lambda text: float((_NUMBER.search(text) or "0")[0]))
-    first = _NUMBER.search(texts[0])
-    return f"{first[0]}-{texts[-1]}" if first and len(texts) > 1 else texts[0]
+        causes[expected.drill] = cause = causes.get(expected.why.removeprefix("As "), expected.why)
+        if recorded_answers(expected).verdict is Verdict.FAIL:
+            drills[cause][f"`{listed_name(expected.drill)}`"] = None
+    yield "| drills | cause |"
+    yield "|---|---|"
+    yield from (f"| {', '.join(names)} | {cause} |" for cause, names in drills.items())
