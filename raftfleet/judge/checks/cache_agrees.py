@@ -7,10 +7,12 @@ away, `known_defects` and `accepted_defects` refer to the finding as `stale-cach
 
 from collections.abc import Iterator
 
+from msgspec.structs import replace
+
 lazy from raftfleet.journal.events import ListingRead
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
-from .finding import Check, Examines, Finding, Severity
+from .finding import Check, Examines, Finding, Severity, count_of
 from .missing_evidence import HINT_RERUN
 from .standard import WITH_WRITES, of_listing
 from .traits import Excuse, Stage, Traits
@@ -32,9 +34,10 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                 worst[name] = listing
     for name, listing in sorted(worst.items()):
         if _differing(listing):
-            defect = "stale-cache" if window.returns and not listing.extra.count else ""
-            text = _text(name, listing)
-            yield Finding(_NAME, Severity.WARNING, text, name, t=listing.t, rule=defect)
+            finding = Finding(_NAME, Severity.WARNING, _text(name, listing), name, t=listing.t)
+            if window.returns and not listing.extra.count:
+                finding = replace(finding, rule="stale-cache", has_cause=True)
+            yield finding
     if not compared:
         text = "no node's API could list its keys while writes were stopped, so a stale key cache cannot be ruled out"
         yield Finding(_NAME, Severity.GAP, text, hint=HINT_RERUN)
@@ -48,7 +51,9 @@ def _text(name: str, listing: ListingRead) -> str:
     parts = []
     if listing.lacks.count:
         some = ", ".join(listing.lacks.examples[:3])
-        parts.append(f"is missing {listing.lacks.count} keys that are in its local data ({some})")
+        parts.append(
+            f"is missing {count_of(listing.lacks.count, 'key')} of its local data ({some})"
+        )
     if listing.extra.count:
         some = ", ".join(listing.extra.examples[:3])
         parts.append(f"shows {listing.extra.count} keys that are not in its local data ({some})")

@@ -11,7 +11,7 @@ This check is for the developers of a product, and runs only if the drill expect
 
 An error about a healthy peer that does not continue is a warning, because a busy host can cause it.
 So is an unknown error during a shutdown, unless it occurs in three or more shutdowns of the drill
-and in most of them.
+and in most of them. A note quotes each WARN line that is not known to be benign.
 """
 
 import math
@@ -75,10 +75,7 @@ def unexplained_lines(window: DrillFacts) -> list[LogLines]:
     return [
         lines
         for lines in window.log_lines
-        if lines.unexpected
-        or lines.is_defect
-        or _severity(window, lines)
-        or _continues(lines, late)
+        if lines.is_defect or _severity(window, lines) or _continues(lines, late)
     ]
 
 
@@ -91,8 +88,10 @@ def _late(window: DrillFacts) -> float:
 def _severity(window: DrillFacts, lines: LogLines) -> Severity | None:
     if lines.rule and lines.rule.violates == _NAME and lines.tally.target == STDERR:
         return Severity.VIOLATION
-    if not (lines.unexpected and lines.tally.level == "ERROR"):
+    if not lines.unexpected:
         return None
+    if lines.tally.level != "ERROR":
+        return Severity.NOTE
     is_excused = lines.rule or _is_shutdown_race(window, lines)
     return Severity.WARNING if is_excused else Severity.VIOLATION
 

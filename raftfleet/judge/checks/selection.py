@@ -8,6 +8,7 @@ from raftfleet.util.lazy_mapping import LazyMapping
 lazy from raftfleet.judge.analysis.drill import DrillFacts
 
 from .all_checks import CHECKS, traits_of
+from .no_busy_loop import cpu_at_rest
 lazy from .standard import Standard
 
 __all__ = ["STANDARD", "enforced_checks", "required_checks"]
@@ -27,7 +28,7 @@ def _selected(window: DrillFacts) -> dict[str, bool]:
         if drill.standard and standard.applies(window)
     }
     selected |= dict.fromkeys((*drill.expects, *drill.forbids), True)
-    if "returns-to-normal" in selected:  # also in a drill that is too short to rule it out
+    if "returns-to-normal" in selected and cpu_at_rest(window):
         selected.setdefault("no-busy-loop", False)
     for name in SAFETY:
         # An observed restore is allowed to lose the writes that followed its backup.

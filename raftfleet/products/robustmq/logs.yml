@@ -103,7 +103,7 @@
 - name: system-topic-unreachable
   judge: note
   target: mqtt_broker::system_topic
-  message: 'Failed to write.*Connection refused'
+  message: 'Failed to (write|report).*(Connection refused|Failed to send request to node)'
   violates: returns-to-normal
   why: a replica of a system topic is on a node that is down or was removed
 - name: join-refused
