@@ -40,7 +40,7 @@ help:
 	@echo "make clean        remove the virtual environment and the caches"
 	@echo
 	@echo "As root:"
-	@echo "make release-check  every product's drills and proofs, and its oldest and newest release: PRODUCTS=\"nats redis\" BROKER=/path/to/broker-server"
+	@echo "make release-check  every product's drills and proofs, and its oldest and newest release: PRODUCTS=\"nats redis\" BROKER=/path/to/broker-server CHECKOUT=/path/to/robustmq"
 	@echo "make recordings   record the products' responses to audits again: PRODUCTS=nats TESTS=test_weaknesses"
 	@echo "make portability  tests with the oldest dependencies, and with an old Python and other distributions as hosts"
 	@echo "make soak         long test repetitions, then raftfleet serve on etcd: SOAK_DRILLS=100"
@@ -106,7 +106,7 @@ docs: $(VENV)/.docs
 
 # Resumes after an interruption. OPTIONS=--help lists the options.
 release-check: packages-soak $(VENV)/.dev
-	@$(BIN)/python -m tests.products.release_check $(PRODUCTS) $(if $(BROKER),--broker "$(BROKER)") $(OPTIONS)
+	@$(if $(CHECKOUT),RAFTFLEET_TEST_CHECKOUT="$(CHECKOUT)") $(BIN)/python -m tests.products.release_check $(PRODUCTS) $(if $(BROKER),--broker "$(BROKER)") $(OPTIONS)
 
 recordings: packages-soak $(VENV)/.dev
 	@$(BIN)/python -m tests.products.release_check $(PRODUCTS) --record --again -k "$(TESTS)"

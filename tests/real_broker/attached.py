@@ -32,7 +32,6 @@ class Brokers(Cluster):
         super()._unpack(host)
         root = sandbox.load(self.fleet.name).host(host).root
         shutil.copy(BROKER, f"{root}{HOME}/libs/broker-server")
-        copy_libraries(BROKER, root)
 
     def start_node(self, host: str) -> None:
         self.hosts.put(host, "/etc/systemd/system/robustmq.service.d/real.conf", _WITHOUT_PRESET)
@@ -56,6 +55,7 @@ def attached_brokers(folder: Path) -> Iterator[Brokers]:
     brokers = Brokers("real")
     brokers.install()
     with empty_hosts(folder, "broker", f"--disk-mb={DISK_MB}") as brokers.hosts:
+        copy_libraries(BROKER, brokers.hosts.fleet.name)
         brokers.start()
         brokers.write_user_data()
         brokers.init()

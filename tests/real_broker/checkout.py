@@ -14,19 +14,16 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-import pytest
-
 from raftfleet import sandbox
 from tests.e2e.by_hand.hosts import Hosts, empty_hosts
 from tests.e2e.conftest import Output
 
 from .cluster import BROKER, ROOT, copy_libraries
 
-__all__ = ["CHECKOUT", "HOME", "NEEDS_CHECKOUT", "Machine", "maintainers_machine"]
+__all__ = ["CHECKOUT", "HOME", "Machine", "maintainers_machine"]
 
 CHECKOUT = Path(path) if (path := os.environ.get("RAFTFLEET_TEST_CHECKOUT")) else None
 """The source directory of RobustMQ from which `BROKER` was built, if the environment provides it."""
-NEEDS_CHECKOUT = pytest.mark.skipif(CHECKOUT is None, reason="RAFTFLEET_TEST_CHECKOUT is not set")
 HOME = "/opt/checkout"
 """The checkout's directory on the sandbox host."""
 _BINARY = "target/debug/broker-server"
@@ -98,7 +95,7 @@ def maintainers_machine(folder: Path) -> Iterator[Machine]:
     with empty_hosts(folder, "maintainer", "--hosts=1", "--disk-mb=3072") as hosts:
         machine = Machine(hosts)
         machine.install()
-        copy_libraries(BROKER, machine.path(""))
+        copy_libraries(BROKER, hosts.fleet.name)
         shutil.copytree(CHECKOUT / "config", machine.path(f"{HOME}/config"))
         machine.path(f"{HOME}/{_BINARY}").parent.mkdir(parents=True)
         shutil.copy(BROKER, machine.path(f"{HOME}/{_BINARY}"))

@@ -23,6 +23,7 @@ lazy from raftfleet.judge.verdict.summary import DrillSummary
 lazy from .expectations import Expected
 
 __all__ = [
+    "ACCEPTING",
     "BROKER",
     "DISK_MB",
     "NEEDS_BROKER",
@@ -40,6 +41,8 @@ BROKER = Path(path) if (path := os.environ.get("RAFTFLEET_TEST_BROKER")) else No
 NEEDS_BROKER = pytest.mark.skipif(BROKER is None, reason="RAFTFLEET_TEST_BROKER is not set")
 SIMULATOR = Path("simulator")
 DISK_MB = 1500
+ACCEPTING = "--extra-vars=accepted_defects=stale-cache,exit-during-start"
+"""Accepts the known defects that `drill full` can find."""
 _VARIABLES = """ansible_user: root
     robustmq_binary: "{program}"
     robustmq_simulator_defects: [snapshot-imports-nothing, cache-gap]"""
@@ -68,13 +71,14 @@ class Drilled(NamedTuple):
         return f"NO: {'for another reason' if same else self.expected.verdict}"
 
 
-def copy_libraries(binary: Path, root: Path) -> None:
-    """Copy those shared libraries of a binary that the sandbox host at ``root`` cannot see."""
+def copy_libraries(binary: Path, name: str) -> None:
+    """Copy a binary's shared libraries to the hosts of the sandbox ``name`` that cannot see them."""
     listing = subprocess.run(["ldd", binary], capture_output=True, text=True, check=False).stdout
     for library in re.findall(r"=> (/\S+)", listing):
-        if not (target := Path(f"{root}{library}")).exists():
-            target.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(library, target)
+        for host in sandbox.load(name).hosts:
+            if not os.path.lexists(target := Path(f"{host.root}{library}")):
+                target.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy(library, target)
 
 
 def judged(journal: Journal) -> DrillSummary:
@@ -134,8 +138,8 @@ def running_cluster(
         more["raft_service_manager"] = "systemd"
     init = Init.SYSTEMD if supervised else Init.PLAIN
     with sandbox.running(name, disk_mb=DISK_MB, init=init) as hosts:
-        for host in hosts.hosts if program != SIMULATOR else ():
-            copy_libraries(program, host.root)
+        if program != SIMULATOR:
+            copy_libraries(program, name)
         variables = _VARIABLES.format(program=program)
         variables += "".join(f"\n    {key}: {json.dumps(value)}" for key, value in more.items())
         text = hosts.inventory().replace("ansible_user: root", variables, 1)

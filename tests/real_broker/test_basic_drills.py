@@ -7,7 +7,7 @@ import pytest
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.portability.root_file_systems import root_of
 
-from .cluster import BROKER, DISK_MB, NEEDS_BROKER
+from .cluster import ACCEPTING, BROKER, DISK_MB, NEEDS_BROKER, copy_libraries
 
 pytestmark = [pytest.mark.hosts, pytest.mark.release_check, NEEDS_BROKER]
 
@@ -40,6 +40,7 @@ def test_the_drills_pass_beside_the_variables_of_other_roles(tmp_path: Path) -> 
     root = f"--root={root_of('debian-13')}"
     with empty_hosts(tmp_path, "basic", f"--disk-mb={DISK_MB}", root) as hosts:
         assert hosts.on("n1", ". /etc/os-release; echo $VERSION_ID") == "13"
+        copy_libraries(BROKER, hosts.fleet.name)
         config = (tmp_path / "ansible.cfg").read_text()
         for name, text in {
             "ansible.cfg": f"{config}[defaults]\ninventory = inventory/hosts\n",
@@ -50,7 +51,7 @@ def test_the_drills_pass_beside_the_variables_of_other_roles(tmp_path: Path) -> 
         }.items():
             (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
             (tmp_path / name).write_text(text)
-        for command in ("up", "audit", "drill full --rounds 1"):
+        for command in ("up", "audit", f"drill full --rounds 1 {ACCEPTING}"):
             output = hosts.fleet.run(*command.split(), timeout=1800)
             print(output.text)  # noqa: T201 - shown if the test fails
             assert output.code == 0

@@ -8,7 +8,7 @@ import yaml
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.e2e.hardening import LOGIN, Hardening
 
-from .cluster import BROKER, DISK_MB, NEEDS_BROKER
+from .cluster import BROKER, DISK_MB, NEEDS_BROKER, copy_libraries
 
 pytestmark = [pytest.mark.hosts, pytest.mark.release_check, NEEDS_BROKER]
 
@@ -34,6 +34,7 @@ def test_the_build_has_no_regression_except_for_its_known_defect(tmp_path: Path)
             for name, address in hosts.addresses.items()
         }
         fleet = hosts.fleet
+        copy_libraries(BROKER, fleet.name)
         fleet.inventory.write_text(yaml.safe_dump({"raft": {"hosts": nodes, "vars": VARIABLES}}))
         run("up")
         run("audit")

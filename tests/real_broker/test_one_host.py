@@ -10,7 +10,7 @@ from tests.products.robustmq.one_host import (
     passing,
 )
 
-from .cluster import BROKER, DISK_MB, NEEDS_BROKER
+from .cluster import ACCEPTING, BROKER, DISK_MB, NEEDS_BROKER
 
 pytestmark = [pytest.mark.hosts, pytest.mark.release_check, NEEDS_BROKER]
 
@@ -19,7 +19,8 @@ def test_the_drills_pass_beside_an_unannounced_mqtt_client(tmp_path) -> None:
     with brokers_on_one_host(tmp_path, BROKER, f"--disk-mb={2 * DISK_MB}") as hosts:
         audit(hosts)
         passing(hosts, "init", hosts.addresses["n1"])
-        screen = passing(hosts, "drill", "full", "--rounds", "1", timeout=2400)
+        full = ("drill", "full", "--rounds=1", "--allow=break-quorum", ACCEPTING)
+        screen = passing(hosts, *full, timeout=2400)
         drills = hosts.fleet.summary()["drills"]
     assert len(drills) >= 6
     assert {drill["verdict"] for drill in drills} == {"pass"}

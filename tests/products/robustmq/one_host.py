@@ -9,6 +9,7 @@ from raftfleet import sandbox
 from raftfleet.products.robustmq.server_keys import server_keys
 from raftfleet.simulator.bundle import bundle
 from tests.e2e.by_hand.hosts import Hosts, empty_hosts
+from tests.real_broker.cluster import copy_libraries
 from tests.requirements import need
 
 from .cluster import HOME, LOGGER
@@ -55,6 +56,8 @@ def brokers_on_one_host(folder: Path, binary: Path | None, *options: str) -> Ite
         program = Path(f"{root}{HOME}/target/debug/broker-server")
         program.write_bytes(binary.read_bytes() if binary else bundle())
         program.chmod(0o755)
+        if binary:
+            copy_libraries(binary, hosts.fleet.name)
         for broker in _IDS:
             _start_broker(hosts, broker, "" if binary else "RAFTFLEET_SIMULATOR_PRESET=fast")
         _start_application(hosts, "mqtt" if binary else "http")
