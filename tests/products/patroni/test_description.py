@@ -209,3 +209,23 @@ def test_only_a_primary_reports_its_commits_and_an_error_is_no_count() -> None:
 def test_a_replica_rejects_writers_in_several_wordings(error: str, is_rejection: bool) -> None:
     rejections = system_named("patroni").logged_rejections([f"10:00:01 UTC [8] ERROR:  {error}"])
     assert [(r.kind, r.text) for r in rejections] == [("read_only", error)] * is_rejection
+
+
+@pytest.mark.parametrize(
+    ("tags", "mode", "is_candidate"),
+    [
+        ({"nosync": True}, "synchronous", False),
+        ({"sync_priority": 0}, "strict", False),
+        ({"nosync": True}, "asynchronous", True),
+        ({"nosync": False}, "synchronous", True),
+        ({}, "synchronous", True),
+    ],
+)
+def test_a_replica_that_is_never_synchronous_is_not_awaited_as_a_candidate(
+    tags: dict[str, object], mode: str, *, is_candidate: bool
+) -> None:
+    patroni, replica = system_named("patroni"), node("n1", patroni_mode=mode)
+    patroni.check([replica, node("n2", patroni_mode=mode)])
+    page = json.dumps({"role": "replica", "timeline": 1, "tags": tags})
+    at = saying(replica, lambda query: page if isinstance(query, HttpQuery) else "0", 503)
+    assert (patroni.status(at, timeout=1)["patroni"].cannot_lead is None) is is_candidate
