@@ -42,6 +42,7 @@ class Endpoint:
         write_rate: The writes per second of each writer. It sets the resolution of an outage.
         transport: The SSH connection to the host ``via``, which is opened on first use, or the
             tunnels through the nodes' hosts.
+        stays_after: For the standard client, a pattern of the error that makes it keep its connection.
         advice: For the standard client, the explanation of a long outage by error pattern.
         assumes: For the standard client, what an application has to do to get the same outage.
         caveats: For the standard client, the advice for each error that is reported as a warning.
@@ -54,6 +55,7 @@ class Endpoint:
     recovery_timeout: float | None = None
     write_rate: float = _WRITE_RATE
     transport: Transport | NodeTunnels | None = None
+    stays_after: str = ""
     advice: Mapping[str, str] = field(default_factory=dict)
     assumes: str = ""
     caveats: Mapping[str, str] = field(default_factory=dict)

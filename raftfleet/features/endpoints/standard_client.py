@@ -43,6 +43,7 @@ class Declared(Record, frozen=True):
         publishes: The messaging client whose nodes and options it uses, if it only publishes messages.
         uses_any_node: Whether each node in the client's list serves it. The return of a stopped node
             then hides nothing, and a drill does not delay it.
+        stays_after: A pattern of the error after which the library is known to keep its connection.
         advice: The explanation of a long outage, by a pattern of the client's usual error.
         assumes: What an application has to do, beyond its library's defaults, to get the same outage.
         caveats: The advice for the application, by each error that shows that the client needed
@@ -58,6 +59,7 @@ class Declared(Record, frozen=True):
     class_name: str = ""
     publishes: str = ""
     uses_any_node: bool = False
+    stays_after: str = ""
     advice: Mapping[str, str] = {}
     assumes: str = ""
     caveats: Mapping[str, str] = {}
@@ -160,6 +162,7 @@ class StandardClient:
             via=self._via,
             recovery_timeout=self._recovery_timeout,
             write_rate=self._write_rate or rate,
+            stays_after=declared.stays_after,
             advice=declared.advice,
             assumes=declared.assumes,
             caveats=declared.caveats,

@@ -11,6 +11,7 @@ standard_client:
     password: redis_password
     sentinel_user: redis_sentinel_user
     sentinel_password: redis_sentinel_password
+  stays_after: NOREPLICAS|good replicas
   advice:
     NOREPLICAS|good replicas: >-
       It waited for the Sentinels to demote the old master. To shorten that, reconnect after NOREPLICAS,

@@ -14,6 +14,7 @@ from msgspec import structs
 from raftfleet.errors import UsageError
 from raftfleet.features.endpoints import events as ev
 from raftfleet.features.endpoints.result import Endpoints
+from raftfleet.features.endpoints.workload import standard_traffic
 from raftfleet.features.endpoints.workload.connection import Connection
 from raftfleet.features.endpoints.workload.standard_traffic import StandardTraffic
 from raftfleet.journal import Journal, Recorder, read_journal
@@ -110,10 +111,10 @@ def test_the_audit_probes_client_addresses_from_its_via_host(configured):
 
 
 @contextmanager
-def running(client, server, recovery_timeout=None):
+def running(client, server, **settings):
     recorder, endpoint = Recorder(None, SystemClock()), endpoint_of(client, server)
     target = replace(endpoint.target, standard=StandardSettings())
-    endpoint = replace(endpoint, target=target, recovery_timeout=recovery_timeout)
+    endpoint = replace(endpoint, target=target, **settings)
     through = StandardTraffic(
         endpoint, recorder, SystemClock(), prefix="p-", wait_timeout=PATIENT, stop=threading.Event()
     )
@@ -177,6 +178,35 @@ def test_the_client_is_blamed_only_while_the_nodes_accept_writes(progress, requi
         through.await_write("n1", count(step=progress).__next__, required=required)
     journal = recorder.journal()
     assert (len(journal.of(ev.EndpointAwaited)), len(journal.of(ev.EndpointStalled))) == expected
+
+
+def test_a_client_that_is_known_to_stay_after_an_error_is_not_awaited(monkeypatch):
+    monkeypatch.setattr(standard_traffic, "_REPEATS_FOR", 0.0)
+    with running(Fake, server := Server(), stays_after="read-only") as (through, recorder):
+        assert through.begin() is None
+        through.set_paused(True)
+        server.term += 1
+        through.set_paused(False)
+        through.await_write("n1", count().__next__, required=False)
+    assert recorder.journal().of(ev.EndpointStalled)
+    assert len(recorder.journal().of(ev.EndpointWrite)) < 1000  # 100 per second, for three timeouts
+
+
+def test_lost_writes_are_not_awaited_on_nodes_that_have_caught_up():
+    reads = []
+
+    class Counting(Fake):
+        def read(self, keys):
+            reads.append(keys)
+            return super().read(keys)
+
+    with running(Counting, server := Server()) as (through, recorder):
+        assert through.begin() is None
+        through.set_paused(True)
+        lost, _ = server.data.popitem()
+        through.read_back()
+    assert recorder.journal().of(ev.EndpointReadBack)[0].missing == (lost,)
+    assert sum(lost in keys for keys in reads) == 2
 
 
 def started(**budget):

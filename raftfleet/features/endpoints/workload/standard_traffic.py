@@ -1,5 +1,6 @@
 """One drill's workload of the product's standard client."""
 
+import re
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import replace
@@ -21,6 +22,7 @@ _SETTINGS: Final = {
 } | {"tunnel": "raft_client_via: ssh"}
 _TIMEOUTS: Final = 3
 """The number of its timeouts that the client gets to leave a node that does not serve it."""
+_REPEATS_FOR: Final = 0.5
 _CHECK_INTERVAL: Final = 0.01
 
 
@@ -72,6 +74,7 @@ class StandardTraffic(EndpointTraffic):
 
         ``without`` names a node that is still unavailable. The wait ends after a few timeouts if a
         recovery is not ``required``, or if the count of acknowledged ``direct_writes`` stalls too.
+        It ends sooner if the client keeps receiving an error that matches its `stays_after`.
         """
         (writer,), name = self._writers, self._endpoint.name
         since, before = self._clock.monotonic(), direct_writes()
@@ -80,8 +83,14 @@ class StandardTraffic(EndpointTraffic):
         timeout = self._endpoint.recovery_timeout or self._timeout + backoff
         deadline = Deadline.after(timeout, self._clock)
         brief = Deadline.after(min(timeout, _TIMEOUTS * self._target.timeout), self._clock)
+
+        def stays(error: str) -> bool:
+            pattern = self._endpoint.stays_after
+            is_known = not required and pattern and re.search(pattern, error)
+            return bool(is_known) and self._clock.monotonic() > since + _REPEATS_FOR
+
         writer.write_extra(0.0)
-        if self._until(lambda: self._not_working(since), brief, interval=_CHECK_INTERVAL):
+        if self._until(lambda: self._not_working(since), brief, stays, _CHECK_INTERVAL):
             if direct_writes() == before or self._stop.is_set():
                 return
             if not required:

@@ -278,8 +278,12 @@ class EndpointTraffic:
                             del missing[key]
             return bool(missing)
 
+        def is_final(_: str) -> bool:
+            """The standard client reads from the nodes, which have already caught up."""
+            return self._target.standard is not None and not unread
+
         if read():
-            self._until(read, Deadline.after(_READ_BACK_TIMEOUT, self._clock))
+            self._until(read, Deadline.after(_READ_BACK_TIMEOUT, self._clock), is_final)
         return list(missing), error if unread else ""
 
     @property
