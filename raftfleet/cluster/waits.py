@@ -348,14 +348,23 @@ class Waits:
             if _misses_a_learner(self._recorder.cluster_state):
                 self.until(_misses_a_learner, "all nodes to list the learners", _LEARNERS_LISTED)
 
-    def sleep_for(self, seconds: float, what: str) -> None:
+    def sleep_for(
+        self, seconds: float, what: str, until: Callable[[ClusterState], bool] | None = None
+    ) -> bool:
         """Sleep for ``seconds``, or raise `InterruptedRun` if the run is interrupted meanwhile.
 
-        ``what`` describes the purpose of the wait in the journal.
+        ``what`` describes the purpose of the wait in the journal. Returns whether the condition
+        ``until`` has ended the wait early.
         """
+        clock, is_met = self._cluster.clock, None
         with self._recorder.waiting(what, seconds):
-            sleep(seconds, self._cluster.clock, self._stop)
+            if until is None:
+                sleep(seconds, clock, self._stop)
+            else:
+                deadline = Deadline.after(seconds, clock)
+                is_met = self._recorder.until(lambda s: until(s) or None, deadline, self._stop)
         self.raise_if_interrupted()
+        return bool(is_met)
 
     def until(
         self, unmet: Callable[[ClusterState], str | None], what: str, timeout: float | None

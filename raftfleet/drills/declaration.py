@@ -88,7 +88,7 @@ class Declaration(Record, frozen=True):
     stated: Mapping[str, str] = field(default_factory=dict)
     """Where each limit in ``budget`` was set, as text for messages. `with_limits` fills it in."""
     watch: float | None = None
-    """Observation period in seconds after the last undo. None: the system's longest reaction time."""
+    """Observation period in seconds after the tasks. None: at most the system's reaction time."""
     leaves: str = "running"
     """The state in which the drill leaves the cluster: ``running`` or ``down``."""
     allow_quorum_loss: bool = False

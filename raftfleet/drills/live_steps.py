@@ -1,7 +1,7 @@
 """The steps of a drill on a real cluster, which are recorded in the journal."""
 
 from collections.abc import Callable, Collection, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 
 from raftfleet.cluster import Control, check_access, refusals
@@ -19,6 +19,7 @@ from raftfleet.journal.events import (
     DrillEnded,
     DrillStarted,
     LogCollected,
+    PeriodShortened,
     WritesAdded,
     WritesSkipped,
 )
@@ -28,6 +29,7 @@ from raftfleet.workload.participants import Participants
 
 from .convergence import observe_recovery, record_disagreement
 from .distance import record_distance
+from .observation_period import Actions, period_after_restarts
 from .recovery_gate import RecoveryGate
 from .recovery_watch import watching_recovery
 from .setup import set_up
@@ -48,6 +50,8 @@ class LiveSteps:
         self._join = join
         self._kept_faults: Collection[tuple[str, str]] = ()
         self._has_healed = False
+        self._actions = Actions()
+        self._observed_until = 0.0
 
     @contextmanager
     def prepared(self) -> Iterator[str]:
@@ -134,9 +138,15 @@ class LiveSteps:
         self._control.writes.participants = participants
         return participants
 
-    def sampling(self) -> AbstractContextManager[None]:
-        """Return a context in which the completeness of the observation is recorded."""
-        return self._control.cluster.sampling()
+    @contextmanager
+    def sampling(self) -> Iterator[None]:
+        """Record the completeness of the observation, and follow the drill's actions."""
+        self._control.recorder.subscribe(self._actions.note)
+        try:
+            with self._control.cluster.sampling():
+                yield
+        finally:
+            self._control.recorder.unsubscribe(self._actions.note)
 
     def remember_logs(self) -> str:
         """Mark the ends of the logs. Return a message if the disk of a node is full."""
@@ -242,10 +252,27 @@ class LiveSteps:
 
     def observe(self) -> None:
         """Keep the workload running for the drill's observation period, unless a node was given up."""
-        if self._control.cluster.awaited_nodes.given_up:
+        control, writes = self._control, self._control.writes
+        if control.cluster.awaited_nodes.given_up:
             return
+        writes.await_started_nodes()
+        control.recorder.await_listeners()
+        now, seconds = control.now, self.drill.watch_seconds(control.reaction)
+        has_timers = writes.participants.has_own_timers
+        period = self._actions.period(self.drill, now, has_outside_timers=has_timers)
         with self._tolerating_denial():
-            self._control.writes.observe_for(self.drill.watch_seconds(self._control.reaction))
+            is_early = writes.observe_for(
+                seconds, elapsed=now - period.since, until_agreement=period.ends_early
+            )
+            if is_early and period.ends_early:
+                shorter = period_after_restarts(seconds)
+                control.recorder.record(PeriodShortened(seconds=shorter))
+                self._observed_until = period.since + shorter
+
+    def finish_observing(self) -> None:
+        """Wait for the rest of a shortened observation period, which the verification has overlapped."""
+        if self._observed_until and (left := self._observed_until - self._control.now) > 0:
+            self._control.waits.sleep_for(left, "the restarted nodes to keep running")
 
     def stop_writes(self) -> None:
         """Stop the direct writes, and wait for those in flight."""

@@ -58,6 +58,9 @@ class DrillSteps(Protocol):
     def read_back(self) -> None:
         """Read the acknowledged writes back from every node."""
 
+    def finish_observing(self) -> None:
+        """Wait for the part of the observation period that needs no writes."""
+
     def collect_logs(self) -> None:
         """Collect the lines that the nodes logged during the drill."""
 
@@ -146,6 +149,7 @@ def _read_back(steps: DrillSteps, features: Participants, *, verify: bool) -> st
         features.drain(verify=verify)
         if verify:
             steps.read_back()
+            steps.finish_observing()
         features.conclude(verify=verify)
     except RaftfleetError as error:
         return prefixed("reading back failed", error.as_reason())

@@ -157,6 +157,12 @@ class Recorder:
         if listener in self._listeners:
             self._listeners.remove(listener)
 
+    def await_listeners(self) -> None:
+        """Wait until the listeners have received all events so far. A listener must not call this."""
+        self._deliver()
+        with self._delivering:
+            pass
+
     def status_recorder(self) -> StatusRecorder:
         """Create a `StatusRecorder` that writes the results of status polls to this journal."""
         made = StatusRecorder(

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final, Protocol
 lazy import threading
 
-from raftfleet.domain.cluster.agreement import awaits_quorum
+from raftfleet.domain.cluster.agreement import awaits_quorum, disagreement
 from raftfleet.errors import NodeError, TaskError, UnreachableError
 from raftfleet.systems.protocol import Access, System, needed
 from raftfleet.util.clock import Clock, Deadline
@@ -64,7 +64,9 @@ class _Waits(Protocol):
     ) -> str | None: ...
     def ready(self) -> str | None: ...
     def first_statuses(self) -> None: ...
-    def sleep_for(self, seconds: float, what: str) -> None: ...
+    def sleep_for(
+        self, seconds: float, what: str, until: Callable[[ClusterState], bool] | None = None
+    ) -> bool: ...
     def until(
         self, unmet: Callable[[ClusterState], str | None], what: str, timeout: float | None
     ) -> bool: ...
@@ -160,22 +162,38 @@ class DrillWrites:
             else None
         )
 
-    def observe_for(self, seconds: float) -> None:
+    def await_started_nodes(self) -> None:
+        """Wait until all started nodes are up. The checks report a node that is not."""
+        with suppress(NodeError, UnreachableError):
+            self._waits.ready()
+
+    def observe_for(
+        self, seconds: float, *, elapsed: float = 0.0, until_agreement: bool = False
+    ) -> bool:
         """Keep the workload running for ``seconds``, to reveal delayed effects of the faults.
 
-        The period begins once all started nodes are up. It is extended by a few seconds if a live
-        node has acknowledged too few writes in it. If an outage begins in it, it is extended until
-        writes resume or the wait times out.
+        The period is extended by a few seconds if a live node has acknowledged too few writes in it.
+        If an outage begins in it, it is extended until writes resume or the wait times out.
+
+        If writes succeed, the ``elapsed`` seconds since the last fault count towards the period, and
+        with ``until_agreement`` it ends as soon as all nodes agree. Returns whether it ended early.
         """
-        with suppress(NodeError, UnreachableError):  # the checks report a node that is not up
-            self._waits.ready()
         before = self.traffic.acknowledged() if self.traffic else {}
         began = self._cluster.clock.monotonic()
-        self._waits.sleep_for(seconds, "delayed effects of the faults")
+
+        def is_over(state: ClusterState) -> bool:
+            if self.traffic and self.traffic.acknowledged() == before:
+                return False
+            if until_agreement:
+                return not (state.faults or disagreement(state, nodes=self._cluster.names))
+            return self._cluster.clock.monotonic() >= began + seconds - elapsed
+
+        until = is_over if elapsed or until_agreement else None
+        is_early = self._waits.sleep_for(seconds, "delayed effects of the faults", until)
         live = self._cluster.recorder.cluster_state.live()  # a drill can leave every node down
         if self.traffic and self.traffic.under_way:
             if live:
-                self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
+                self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before, ahead=is_early)
             self._await_end_of_late_outage(self.traffic, before)
             if (
                 self._cluster.system.drops_writes
@@ -185,6 +203,7 @@ class DrillWrites:
                 serving = [name for name in counts if counts[name] - before[name] >= _BASELINE]
                 self.traffic.abandon(serving, began)
         self._waits.raise_if_interrupted()
+        return is_early
 
     def _await_end_of_late_outage(self, traffic: Traffic, at_start: Mapping[str, int]) -> None:
         """Wait for one more acknowledged write, in case an outage began in the observation period.

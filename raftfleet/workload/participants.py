@@ -29,6 +29,11 @@ class Participant:
         """The keys that the feature's clients may have created so far."""
         return ()
 
+    @property
+    def has_own_timers(self) -> bool:
+        """Whether it observes proxies or clients that can react late to the return of a node."""
+        return False
+
     def prepare(self, traffic: Traffic) -> None:
         """Attach to the direct writes before they start. It is not called if there are none."""
 
@@ -152,6 +157,11 @@ class Participants(Participant):
     def keys(self) -> Collection[str]:
         """The keys of all participants."""
         return [key for each in self._all for key in each.keys]
+
+    @property
+    def has_own_timers(self) -> bool:
+        """Whether that is true for any participant."""
+        return any(each.has_own_timers for each in self._all)
 
     def prepare(self, traffic: Traffic) -> None:
         """Attach each participant to the direct writes."""

@@ -95,8 +95,10 @@ class Traffic:
         """Each is called for every acknowledged write, except those of the load generator."""
         self.on_read_back: list[Callable[[float], None]] = []
         """Each is called after a read-back, with the time at which that began."""
-        self.needs_baseline = rates != Rates()
-        """Whether the writes before the first fault have to keep to their schedule."""
+        self.has_user_data = False
+        """Whether the cluster has data that an application could be deleting."""
+        self.is_unused = False
+        """Whether the cluster is known to have neither clients nor writes of an application."""
         most = rates.entries
         self._kinds = (writes := needed(system.writes, "writes", system)).kinds
         if rates.only_creates and "create" in self._kinds:
@@ -200,6 +202,11 @@ class Traffic:
                 self._set_pace(pace)
 
     @property
+    def needs_baseline(self) -> bool:
+        """Whether the writes before the first fault have to keep to their schedule."""
+        return self._rates != Rates() or (self.has_user_data and not self.is_unused)
+
+    @property
     def is_writing(self) -> bool:
         """Whether the writers are neither paused nor stopped by `write_budget`."""
         return self._pace not in {None, Pace.STOP}
@@ -226,6 +233,7 @@ class Traffic:
         if write.outcome != "ok":
             self._failed[write.via] = write.reason
         else:
+            self._failed.pop(write.via, None)
             self._gap_writes.acknowledged()
             for notify in self.on_acknowledged:
                 notify(write)
@@ -292,7 +300,7 @@ class Traffic:
         If ``node`` is given, only that node is awaited. ``before`` maps a node to its number of
         earlier writes, which do not count. Returns None on success. On timeout, returns a message
         that names the nodes with too few writes. With ``ahead``, the writes are sent ahead of their
-        schedule, until one fails.
+        schedule, unless a node's latest write has failed.
         """
         deadline = Deadline.after(timeout, self._clock)
         what = f"{each} writes through {node or 'every node'}"
@@ -300,16 +308,15 @@ class Traffic:
             while short := self._nodes_below(each, before, node):
                 for writer in self._writers:
                     writer.check()
-                failed = next((name for name in short if self._failed.get(name)), None)
-                last_error = (
-                    f"; last response from {failed}: {self._failed[failed]}" if failed else ""
-                )
+                errors = self._failed.copy()
+                failed = next((name for name in short if errors.get(name)), None)
+                last_error = f"; last response from {failed}: {errors[failed]}" if failed else ""
                 names = ", ".join(short)
                 wait.last_seen = f"{names}: fewer than {each} writes acknowledged{last_error}"
                 if deadline.passed or self._stop.is_set():
                     wait.met = False
                     return wait.last_seen
-                if ahead and not self._failed:
+                if ahead and not errors:
                     self.write_ahead(short)
                 sleep(min(_COUNT_INTERVAL, deadline.left), self._clock)
             wait.last_seen = ""

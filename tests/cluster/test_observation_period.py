@@ -22,7 +22,7 @@ def test_it_begins_when_started_nodes_are_up_and_ends_when_writes_resume(bench: 
     traffic: Any = SimpleNamespace(
         under_way=True,
         acknowledged=lambda: {"n1": next(counts, 21)},
-        await_acknowledged=lambda *_: None,
+        await_acknowledged=lambda *_, **__: None,
     )
     writes = DrillWrites(
         cluster, Waits(cluster), threading.Event(), lambda: view_of(cluster).down, direct_address
@@ -30,6 +30,7 @@ def test_it_begins_when_started_nodes_are_up_and_ends_when_writes_resume(bench: 
     writes.traffic = traffic
     with cluster.observing():
         cluster.launch("n1")
+        writes.await_started_nodes()
         writes.observe_for(0)
     waits = {wait.what: wait for wait in bench.all(WaitBegan)}
     assert bench.only(NodeReady).seq < waits["delayed effects of the faults"].seq
@@ -53,8 +54,26 @@ def test_dropped_writes_are_abandoned_only_on_serving_nodes_of_a_healed_cluster(
     writes.traffic = SimpleNamespace(
         under_way=True,
         acknowledged=lambda: {"n1": next(counts), "n2": 7},
-        await_acknowledged=lambda *_: None,
+        await_acknowledged=lambda *_, **__: None,
         abandon=lambda vias, _: abandoned.append(vias),
     )
     writes.observe_for(0)
     assert abandoned == expected
+
+
+@pytest.mark.parametrize("step", [1, 0], ids=["writes succeed", "outage"])
+def test_the_time_since_the_fault_counts_only_if_writes_succeed(bench: Bench, step: int) -> None:
+    cluster, counts = bench.cluster(FakeSystem(), bench.nodes(1)), count(step=step)
+    writes = DrillWrites(cluster, Waits(cluster), threading.Event(), tuple, direct_address)
+    writes.traffic = SimpleNamespace(under_way=False, acknowledged=lambda: {"n1": next(counts)})
+    assert writes.observe_for(60 if step else 0.05, elapsed=60) is bool(step)
+
+
+@pytest.mark.parametrize("is_up", [True, False])
+def test_it_ends_early_only_if_all_nodes_agree(bench: Bench, *, is_up: bool) -> None:
+    cluster = bench.cluster(FakeSystem(), bench.nodes(1))
+    writes = DrillWrites(cluster, Waits(cluster), threading.Event(), tuple, direct_address)
+    with cluster.observing():
+        if is_up:
+            cluster.start(["n1"])
+        assert writes.observe_for(60 if is_up else 0.05, until_agreement=True) is is_up

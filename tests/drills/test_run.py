@@ -39,6 +39,7 @@ class Scene:
     reaction = 7.0
     drill_obstacle = ""
     only_messages = False
+    now = 0.0
     round_trips = {"n1": 0.001, "n2": 0.001, "n3": 0.001}  # noqa: RUF012
 
     def __init__(
@@ -139,7 +140,10 @@ class Scene:
         if self._healing:
             raise self._healing
 
-    def observe_for(self, seconds: float) -> None:
+    def await_started_nodes(self) -> None:
+        """Do nothing: every node is up."""
+
+    def observe_for(self, seconds: float, **_: object) -> None:
         self.did.append(f"watch {seconds:g}")
 
     def stops(self, *names: str, then: BaseException | None = None) -> Any:

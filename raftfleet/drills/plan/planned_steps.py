@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Final
 
+from raftfleet.drills.observation_period import can_shorten, period_after_restarts
 from raftfleet.faults import undo
 from raftfleet.workload.participants import Participants
 lazy from raftfleet.drills.declaration import Declaration
@@ -32,6 +33,7 @@ class PlannedSteps:
         self.drill = drill
         self._control, self._cluster = control, control.model
         self._join = join
+        self._first_step = len(self._cluster.steps)
         self._writes = not drill.why_no_writes(control.system) and control.system.writes is not None
 
     @contextmanager
@@ -100,10 +102,15 @@ class PlannedSteps:
     def observe(self) -> None:
         """Describe the observation period."""
         watch = self.drill.watch_seconds(self._cluster.reaction)
-        does, summary = "observe the cluster for delayed effects", f"observe for {watch:.0f} s"
-        self._cluster.note(
-            "all", does, watch, usual=watch, summary=summary * (watch >= 1), closing=True
-        )
+        harms = {step.harm for step in self._cluster.steps[self._first_step :]} - {""}
+        is_shorter = harms and harms <= {"stop", "kill"} and can_shorten(self.drill)
+        usual = period_after_restarts(watch) if is_shorter else watch
+        does = "observe the cluster for delayed effects"
+        summary = f"observe for {'up to ' * bool(is_shorter)}{watch:.0f} s" * (watch >= 1)
+        self._cluster.note("all", does, watch, usual=usual, summary=summary, closing=True)
+
+    def finish_observing(self) -> None:
+        """Do nothing: `observe` has described the whole observation period."""
 
     def stop_writes(self) -> None:
         """Describe the end of the direct writes."""

@@ -31,12 +31,17 @@ class Application:
         self._timeout = control.cluster.settings.wait_timeout
         self._missed: dict[str, tuple[str, ...]] = {}
         self.paces: list[Pace] = []
+        self.is_counted = self.has_written = False
+        """Whether all counters were read before the fault, and whether any had increased."""
 
     def _wait(self, condition: Callable[[], bool], timeout: float) -> None:
         wait_until(condition, timeout, PERIOD / 2, self._clock, self._stop)
 
-    def learn(self, *, has_clients: bool) -> None:
-        """Record the usual writes. Without any, and without clients, the counting ends here."""
+    def learn(self, *, has_clients: bool, only_coordinates: bool = False) -> None:
+        """Record the usual writes. Without any, and without clients, the counting ends here.
+
+        If the cluster ``only_coordinates`` other clusters, their occasional writes are not awaited.
+        """
         if (counter := self._counter) is None:
             reason = f"{self._control.system.name} has no counter of accepted writes"
             self._recorder.record(WriteCounters(unknown=reason))
@@ -47,7 +52,9 @@ class Application:
 
         def is_known() -> bool:
             now, counts = self._clock.monotonic(), counter.counts()
-            if any(r.counts for readings in counts.by_node.values() for r in readings):
+            has_writes = any(r.counts for readings in counts.by_node.values() for r in readings)
+            self.has_written = has_writes and not only_coordinates
+            if self.has_written:
                 return now >= began + BASELINE and bool(counts.paces(now))
             return now >= began + (BASELINE if has_clients else PERIOD)
 
@@ -59,6 +66,7 @@ class Application:
         unread |= self._unread(counter)
         unknown = next((f"{node}: {reason}" for node, reason in unread.items()), "")
         self._recorder.record(replace(counter.counters, t=now, unknown=unknown))
+        self.is_counted = not unknown
         if not (has_clients or self.paces):
             counter.stop()
 

@@ -146,6 +146,12 @@ class Census:
             *self._cluster.system.votes(self._cluster.nodes[0]).hosts,
         }
 
+    @property
+    def is_coordinator(self) -> bool:
+        """Whether this cluster elects the leader of another cluster in the inventory."""
+        related = self._run.related
+        return bool(related.topology().dependents_of([related.selected_name]))
+
     def _resolved(self, names: Iterable[str]) -> set[str]:
         hosts = [sockets.host for sockets in self.watcher.nodes.values()]
         return {ip for name in names for h in hosts for ip in h.resolved.get(name, (name,))}

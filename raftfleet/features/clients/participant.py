@@ -11,6 +11,7 @@ from raftfleet.util.waiting import Stop, attempts, sleep, wait_until
 from raftfleet.workload.participants import Participant
 lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
+lazy from raftfleet.workload.traffic import Traffic
 
 from .census import BASELINE, Census
 from .domain.rejections import ACCESS, QUIET, READ_ONLY, blamed_clients
@@ -58,7 +59,8 @@ class DrillClients(Participant):
             return nullcontext("the application did not recover from an earlier drill of this run")
         found = self._census.take()
         self._found = self._recorder.record(found)
-        self._application.learn(has_clients=bool(found.clients))
+        only_coordinates = self._census.is_coordinator and not (found.clients or found.unknown)
+        self._application.learn(has_clients=bool(found.clients), only_coordinates=only_coordinates)
         if found.is_accepted:
             self._application.paces = []
         is_used = found.clients or self._application.paces
@@ -68,6 +70,20 @@ class DrillClients(Participant):
                 sleep(BASELINE, self._clock, self._stop)
                 self._baseline.read(self._live())
         return nullcontext("")
+
+    @property
+    def has_own_timers(self) -> bool:
+        """Whether an application uses the cluster, even if it rarely writes."""
+        return self._has_clients or self._application.has_written
+
+    @property
+    def _has_clients(self) -> bool:
+        return bool(self._found.clients or self._census.late() or self._application.paces)
+
+    def prepare(self, traffic: Traffic) -> None:
+        """Spare the drill the time in which an application would show its own deletions."""
+        is_known = self._application.is_counted and not self._found.unknown
+        traffic.is_unused = is_known and not self.has_own_timers
 
     def _live(self) -> tuple[str, ...]:
         return self._recorder.cluster_state.live()
@@ -130,7 +146,7 @@ class DrillClients(Participant):
         """Wait for the clients, and record what became of them. raftfleet's own have stopped."""
         since = self._clock.monotonic()
         opened = {client.address: self._opened(client) for client in self._found.clients}
-        has_clients = bool(self._found.clients or self._census.late() or self._application.paces)
+        has_clients = self._has_clients
         verify = verify and self._drill.leaves != "down" and self._control.writes.has_quorum()
         if verify:
             self._await_silent_clients()

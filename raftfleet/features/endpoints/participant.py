@@ -37,6 +37,11 @@ class DrillEndpoints(Participant):
         """The keys that were written through any endpoint."""
         return [key for through in self._through.values() for key in through.keys]
 
+    @property
+    def has_own_timers(self) -> bool:
+        """True, because an endpoint leads through a proxy or a library."""
+        return True
+
     def begin(self) -> str:
         """Start writing through each client endpoint. Return a message if one does not work."""
         cluster, traffic = self._control.cluster, self._control.writes.traffic

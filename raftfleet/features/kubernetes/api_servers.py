@@ -108,6 +108,11 @@ class ApiClients(Participant):
             for helper in self._helpers.values():
                 helper.close()
 
+    @property
+    def has_own_timers(self) -> bool:
+        """Whether API servers use the cluster."""
+        return bool(self._servers)
+
     def await_recovery(self, without: str = "") -> str:
         """Wait after the last fault until the shared address works again, or any server without one."""
         shared = [server.name for server in self._servers if server.name not in self._configs]

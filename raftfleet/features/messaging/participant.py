@@ -49,6 +49,11 @@ class DrillMessaging(Producer):
         """Whether the current drill has a messaging workload."""
         return bool(self._traffic)
 
+    @property
+    def has_own_timers(self) -> bool:
+        """Whether producers and consumers are running, whose sessions can expire later."""
+        return self.is_running
+
     def prepare(self, traffic: Traffic) -> None:
         """Pause the producers whenever the direct writes pause."""
         traffic.on_pause.append(self.set_paused)

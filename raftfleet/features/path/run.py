@@ -66,6 +66,11 @@ class DrillPath(Participant):
         finally:
             polls.stop(_PERIOD)
 
+    @property
+    def has_own_timers(self) -> bool:
+        """Whether a proxy or a virtual address leads to the cluster."""
+        return bool(self._found.addresses or self._control.path.get().hops)
+
     def _wait(self, condition: Callable[[], bool], timeout: float) -> None:
         wait_until(condition, timeout, _PERIOD / 8, self._clock, self._stop)
 

@@ -28,6 +28,11 @@ class DrillProbes(Participant):
                 monitor.arm(undo)
             yield failing
 
+    @property
+    def has_own_timers(self) -> bool:
+        """True, because a probe examines the user's application."""
+        return True
+
     def after_tasks(self) -> str:
         """Return why a probe aborted the tasks, or ""."""
         tripped = self._monitor.disarm()

@@ -132,7 +132,7 @@ class StateGate(Participant):
     def prepare(self, traffic: Traffic) -> None:
         """Leave the application time to show its own deletions, unless the cluster is empty."""
         data = self._first[0][1]
-        traffic.needs_baseline |= bool(_has_objects(data) or data.unlisted or data.unchecked)
+        traffic.has_user_data = bool(_has_objects(data) or data.unlisted or data.unchecked)
         if self._reader.defines("state_eviction"):
             evictions = EvictionRecorder(
                 self._reader, self._control.recorder, self._evidence.user_commands

@@ -15,6 +15,7 @@ __all__ = [
     "FailuresAccepted",
     "FindingMade",
     "LeftoverHealed",
+    "PeriodShortened",
     "VerdictGiven",
     "ViolationSeen",
     "WritesAdded",
@@ -88,6 +89,15 @@ class WritesSkipped(Event, frozen=True, kw_only=True, tag="drill.writes_skipped"
     """A drill that does not require writes runs without them."""
 
     reason: str
+
+
+class PeriodShortened(Event, frozen=True, kw_only=True, tag="drill.period_shortened"):
+    """A drill has only restarted nodes, and they agree again, so that its writes can end.
+
+    ``seconds`` replaces the drill's ``watch``.
+    """
+
+    seconds: float
 
 
 class ViolationSeen(Event, frozen=True, kw_only=True, tag="drill.violation_seen"):

@@ -439,7 +439,7 @@ def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
 
 def _ended_early(window: DrillFacts, last: float) -> Iterator[Finding]:
     back = [hi for _, hi in window.disruptions if hi <= window.end]
-    if window.cut or not back:
+    if window.cut or not back or window.of(ev.PeriodShortened):
         return
     writing_seconds = last - max(back)
     if writing_seconds < window.drill.watch * (1 - _LAG) - _LAG:

@@ -423,7 +423,7 @@ def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
 def _watch(window: DrillFacts) -> Iterator[Finding]:
     """Yield a finding if the cluster was observed too briefly after the last fault or restart.
 
-    The drill's `watch:` setting gives the required time.
+    The drill's `watch:` setting gives the required time, unless the drill has shortened it.
     """
     acted = (
         ev.NodeSignalled,
@@ -438,9 +438,10 @@ def _watch(window: DrillFacts) -> Iterator[Finding]:
     if window.cut or not actions:
         return
     watched = window.end - max(event.t for event in actions)
-    if watched < window.drill.watch - max(0.1, 0.05 * window.drill.watch):
+    required = next((e.seconds for e in window.of(ev.PeriodShortened)), window.drill.watch)
+    if watched < required - max(0.1, 0.05 * required):
         yield evidence_gap(
-            f"the cluster was observed for only {watched:.1f} s after the last action ({window.drill.watch:g} s required)",
+            f"the cluster was observed for only {watched:.1f} s after the last action ({required:g} s required)",
             "run the drill again, and do not interrupt it while it waits for delayed effects of its faults",
         )
 

@@ -469,6 +469,21 @@ def test_members_that_each_write_every_ten_seconds_raise_no_alarm(monkeypatch, c
     assert (severities(drill), drill.of(Severity.VIOLATION)) == ([], ())
 
 
+@pytest.mark.parametrize(
+    ("writes", "is_coordinator", "is_unused"),
+    [(0, False, True), (1, False, False), (1, True, True)],
+)
+def test_only_an_application_delays_the_fault_and_keeps_the_period(
+    world: World, monkeypatch, writes: int, *, is_coordinator: bool, is_unused: bool
+) -> None:
+    monkeypatch.setattr(Census, "is_coordinator", is_coordinator)
+    until, traffic = world.story.now + 1, SimpleNamespace()
+    world.hidden["keys"] = lambda: writes * (world.story.now < until)
+    assert severities(world.crash(lambda: world.participant.prepare(traffic))) == []
+    assert (traffic.is_unused, world.waited == 0) == (is_unused, is_unused)
+    assert world.participant.has_own_timers is not is_unused
+
+
 def test_a_pause_that_began_before_the_fault_is_no_outage(monkeypatch) -> None:
     world = World(monkeypatch, outage=10)
     began = world.story.now

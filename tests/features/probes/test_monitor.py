@@ -142,7 +142,7 @@ def test_faults_are_undone_while_a_task_cannot_be_interrupted(bench: Bench) -> N
 
 
 def test_a_probe_that_fails_after_the_undo_lets_the_drill_finish(bench: Bench) -> None:
-    bench.scene.observe_for = lambda _: setattr(bench, "results", repeat(BAD))
+    bench.scene.observe_for = lambda *_, **__: setattr(bench, "results", repeat(BAD))
     with pytest.raises(StoppedByProbe):
         bench.run(lambda: None, 0.3)
     assert bench.aborted == ""

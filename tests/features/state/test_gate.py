@@ -117,10 +117,10 @@ def drill(monkeypatch):
     ],
 )
 def test_only_an_empty_cluster_needs_no_time_before_the_first_fault(drill, data, is_needed) -> None:
-    drill.readings, traffic = [data], SimpleNamespace(needs_baseline=False)
+    drill.readings, traffic = [data], SimpleNamespace()
     with drill.gate.observing(list):
         drill.gate.prepare(traffic)
-    assert traffic.needs_baseline is is_needed
+    assert traffic.has_user_data is is_needed
 
 
 def test_the_next_step_waits_until_the_node_is_healthy(drill) -> None:

@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from raftfleet.journal.events import PeriodShortened
 from raftfleet.judge.verdict import Severity, judge
 from raftfleet.testing.journal import Story
 
@@ -65,3 +66,16 @@ def test_a_crash_just_after_a_fault_is_attributed_to_it() -> None:
     assert finding.message == (
         "n3 exited unexpectedly (status 1), just after the link of n3 had been slow"
     )
+
+
+@pytest.mark.parametrize(("observed", "is_enough"), [(3, True), (1, False)])
+def test_a_shortened_period_needs_no_writes_but_has_to_be_observed(
+    observed: float, *, is_enough: bool
+) -> None:
+    story = Story().running().drill("progress", watch=10).writer("n1").writes(1)
+    story.stop("n3").writes(1).start("n3").writes(0.5).writer_stops("n1")
+    story.record(PeriodShortened(seconds=2.5))
+    journal = story.let(observed).end().journal()
+    gaps = [finding.message for finding in judge(journal).drills[0].of(Severity.GAP)]
+    assert not any("late outage" in gap for gap in gaps)
+    assert any("(2.5 s required)" in gap for gap in gaps) is not is_enough
