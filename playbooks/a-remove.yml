@@ -3,7 +3,7 @@
 # Risk (medium): stops one node; writes can stall if it is the leader.
 #
 #   -e victim=leader        target node: leader, follower, "leader of GROUP", any or a node name (default: follower)
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 #
 # The node is restarted at the end of the drill.
@@ -12,7 +12,7 @@
   gather_facts: false
   vars:
     victim: follower
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: a-remove

@@ -5,13 +5,13 @@
 # If every node is up, the drill first stops a follower. An externally managed node that is already down is started only with
 # `-e allow_stopped_nodes=true`.
 #
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Rejoin node: let a node rejoin"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: b-rejoin

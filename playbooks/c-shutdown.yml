@@ -4,13 +4,13 @@
 #
 # No data can be read back from a stopped cluster, so this drill does not detect lost writes.
 #
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Shutdown of the cluster: shut down all nodes gracefully"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: c-shutdown

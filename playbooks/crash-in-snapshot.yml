@@ -10,7 +10,7 @@
 #   -e within=60            seconds to wait for the snapshot transfer to start (default: 60)
 #   -e delay=0.2            seconds of latency added to the node's inbound traffic, so that a small snapshot does not finish
 #                           before the kill (default: 0)
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Crash in a snapshot: kill {{ victim }} while it receives one"
   hosts: "{{ raft_group | default('raft') }}"
@@ -20,7 +20,7 @@
     count: 1300
     within: 60
     delay: 0
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: crash-in-snapshot

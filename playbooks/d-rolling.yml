@@ -3,14 +3,14 @@
 # Risk (medium): restarts every node; writes can stall at each failover.
 #
 #   -e rounds=3             number of rounds (default: 1)
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Rolling restart: stop and restart every node in turn"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
     rounds: 1
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: d-rolling

@@ -4,7 +4,7 @@
 #
 #   -e rounds=10                    number of rounds (default: 10)
 #   -e kill_during_recovery=false   whether to stop the first node again before it has recovered fully
-#   -e stop_signal=TERM             signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM             signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25                seconds that a node is given to exit (default: 25)
 - name: "Restart stress: stop and restart under stress"
   hosts: "{{ raft_group | default('raft') }}"
@@ -12,7 +12,7 @@
   vars:
     rounds: 10
     kill_during_recovery: true
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: e-stress

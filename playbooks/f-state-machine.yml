@@ -7,7 +7,7 @@
 #   -e rounds=10            number of rounds (default: 10)
 #   -e group=offset_0       Raft group whose leader is stopped first (default: the first Raft group)
 #   -e writes_per_round=3   writes per round, in addition to the continuous workload (default: 3)
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Restart durability: the state machine under repeated restarts"
   hosts: "{{ raft_group | default('raft') }}"
@@ -16,7 +16,7 @@
     rounds: 10
     group: "{{ raft.groups[0] }}"
     writes_per_round: 3
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: f-state-machine

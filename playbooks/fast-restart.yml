@@ -6,14 +6,14 @@
 # difference. If an election happens before the leader is back, the verdict is inconclusive.
 #
 #   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
-#   -e stop_signal=TERM              signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM              signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25                 seconds that a node is given to exit (default: 25)
 - name: "Fast restart: stop {{ victim }} and restart it immediately"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
     victim: leader
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: fast-restart

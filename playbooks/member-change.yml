@@ -6,14 +6,14 @@
 # NATS. The removed node is stopped if it does not exit by itself.
 #
 #   -e victim=leader        target node: leader, follower, any or a node name (default: follower)
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Member change: remove {{ victim }} and add it again"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
     victim: follower
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: member-change

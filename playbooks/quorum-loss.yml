@@ -5,14 +5,14 @@
 # The remaining node is allowed to keep reporting itself as leader. It can still be read, but its data may be stale.
 #
 #   -e tries=2              number of writes to attempt without a quorum (default: 2)
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Quorum loss: every follower is down"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
     tries: 2
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: quorum-loss

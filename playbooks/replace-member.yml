@@ -7,14 +7,14 @@
 # the removal has to discard the node's data.
 #
 #   -e victim=leader        target node: leader, follower, any or a node name (default: follower)
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Replace member: {{ victim }} loses its data"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
     victim: follower
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: replace-member

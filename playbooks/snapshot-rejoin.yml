@@ -10,7 +10,7 @@
 #                           (default: 1300). For etcd, use 6500 and deploy it with `etcd_config: {snapshot-count: 1000}`
 #   -e snapshots=1          snapshots whose installation the logs have to show (default: 0)
 #   -e victim=n2            target node (default: a follower)
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Snapshot rejoin: {{ victim }} misses {{ count }} writes"
   hosts: "{{ raft_group | default('raft') }}"
@@ -20,7 +20,7 @@
     wiped: false
     count: 1300
     snapshots: 0
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: snapshot-rejoin

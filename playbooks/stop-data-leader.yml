@@ -3,13 +3,13 @@
 #
 # Risk (medium): stops one node; its partitions and queues fail over.
 #
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: Stop of the data leader
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   drill:
     id: stop-data-leader

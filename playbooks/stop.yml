@@ -1,12 +1,12 @@
 # Stop all nodes gracefully, one at a time and leaders last. With --limit, only the selected nodes are stopped.
 #
-#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: Stop
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
   tasks:
     - name: Stop every node that is up

@@ -12,7 +12,7 @@
 #   -e one_way=true                   upgrade even if the product does not support a downgrade
 #   -e same_version=true              change only the configuration, not the version
 #   -e part=first                     upgrade only the `first` half of the nodes, or the `rest`; `then` uses this (default: all)
-#   -e stop_signal=TERM               signal that stops a node: INT or TERM (default: INT)
+#   -e stop_signal=TERM               signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25                  seconds that a node is given to exit (default: 25)
 #
 # Example of a command:
@@ -33,7 +33,7 @@
     back: ""
     one_way: false
     same_version: false
-    stop_signal: INT
+    stop_signal: auto
     stop_grace: 25
     part: all
     every: "{{ groups[raft_group | default('raft')] | length }}"

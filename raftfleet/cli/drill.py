@@ -133,7 +133,7 @@ def command(
             hint="leave out either --clean or --limit",
         )
     name = "+".join(Path(drill_id(name)).stem for name in names)
-    common = {"limits": limits, **consent_options(allow)}
+    common = {"limits": limits, "refuses_unused": True, **consent_options(allow)}
     if plan:
         options = shared.for_session(name, keep=False, read_only=True, **common)
     else:

@@ -3,8 +3,8 @@
 For example, `-e victm=leader` would make the drill stop its default node instead of the leader.
 
 Playbooks are free to use any variable name. A name is therefore rejected only if it resembles a
-known drill variable and occurs in no file that the drill could read. Passing a variable of one
-built-in drill to another built-in drill only produces a warning.
+known drill variable and occurs in no file that the drill could read. The variables of the built-in
+drills are known, so `raftfleet drill` rejects every other name for them.
 """
 
 import difflib
@@ -18,13 +18,22 @@ from typing import Any, Final
 
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
+from raftfleet.products import products_with
+from raftfleet.project.extra_vars import is_typed
 from raftfleet.shipped import shipped
+from raftfleet.systems.unread_config import ASSUME_DEFAULTS
 lazy from raftfleet.playbook import Playbook
 
 from . import known_variables
 from .time_limits import LIMITS
 
-__all__ = ["MisnamedLimits", "check_settings", "is_read_below", "refuse_misspelt"]
+__all__ = [
+    "MisnamedLimits",
+    "check_settings",
+    "is_read_below",
+    "refuse_misspelt",
+    "variables_of_other_drills",
+]
 
 _COMMON: Final = (*known_variables.LIMITS, *known_variables.WORKLOAD)
 """Variables that every drill reads."""
@@ -45,8 +54,9 @@ _SIMILARITY: Final = 0.88
 The threshold is high because an inventory has many variables that are meant for other tools.
 """
 
-_INVENTORY_PREFIXES: Final = ("ansible_", "api_", "raft_")
-"""Prefixes of variables that say where the cluster is and how to reach it."""
+_LOGIN_PREFIXES: Final = ("ansible_", "api_")
+_UNLISTED: Final = ("allow_quorum_loss", ASSUME_DEFAULTS)
+"""Further variables that every drill reads."""
 
 _COMPUTED: Final = re.compile(r"""\bvars\[|\bvarnames\b|['"](ansible\.builtin\.)?vars['"]""")
 """Matches templates that look up variables by computed names, which a text search cannot find."""
@@ -69,6 +79,7 @@ def refuse_misspelt(
     system: str,
     folders: Iterable[Path],
     others: Iterable[str],
+    strict: bool = False,
 ) -> Iterator[str]:
     """Raise `UsageError` if the name of a `-e` variable looks like a typo of a drill variable.
 
@@ -79,21 +90,31 @@ def refuse_misspelt(
     Two cases yield a warning instead of raising an error. The first is a variable that belongs to
     another built-in drill. The second is a variable from `-e @FILE`, because several drills can
     share such a file.
+
+    With ``strict``, every typed variable that the built-in ``playbooks`` do not read is an error.
     """
     books = list(playbooks)
     defined = {name for book in books for play in book.plays for name in play.settings.variables}
     known = sorted(defined.union(_COMMON))
     built_in = all(book.directory == shipped("playbooks") for book in books)
     elsewhere = _built_in_variables() - {*known} if built_in else frozenset()
-    others_prefixes = (*_INVENTORY_PREFIXES, f"{system.replace('-', '_')}_")
-    unknown = [name for name in given if name not in known and not name.startswith(others_prefixes)]
-    misspelt = {name: close for name in unknown if (close := nearest(name, [*known, *elsewhere]))}
+    # An upgrade can run the user's tasks.
+    strict = strict and built_in and all("raft_upgrade" not in book.modules for book in books)
+    products = [f"{name.replace('-', '_')}_" for name in (system, *products_with("audit.yml"))]
+    prefixes = (*_LOGIN_PREFIXES, *products, *(() if strict else ("raft_",)))
+    accepted = {*known, *known_variables.NAMES, *_UNLISTED}
+    unknown = [name for name in given if name not in accepted and not name.startswith(prefixes)]
+    misspelt = {
+        name: close
+        for name in unknown
+        if (close := nearest(name, [*known, *elsewhere])) or (strict and is_typed(name))
+    }
     if not misspelt:
         return
     texts = _texts({*(() if built_in else (book.directory for book in books)), *folders})
     if texts is None:
         return
-    texts += others
+    texts += [*others, *(str(value) for value in given.values() if "{{" in str(value))]
     computed = any(map(_COMPUTED.search, texts))
     for name, close in misspelt.items():
         if any(re.search(rf"\b{re.escape(name)}\b", text) for text in texts):
@@ -105,7 +126,7 @@ def refuse_misspelt(
         if mark is not None and mark.file != "-e":
             if not _limit_meant_by(name):  # otherwise `MisnamedLimits` reports it
                 yield f"{mark}: nothing in this drill reads `{name}`; {hint}"
-        elif name in elsewhere:
+        elif name in elsewhere and not strict:
             yield f"nothing in this drill reads `{name}`; {hint}"
         elif not computed:
             raise UsageError(f"nothing in this drill reads the variable `{name}`", hint=hint)
@@ -204,12 +225,20 @@ def _is_read(name: str, texts: Iterable[str]) -> bool:
     return any(map(use.search, texts))
 
 
+def variables_of_other_drills(playbook: Path) -> frozenset[str]:
+    """Return the variables of built-in drills that a playbook, if it is built in, does not declare."""
+    is_built_in = playbook.parent == shipped("playbooks")
+    return _built_in_variables() - _declared_in(playbook) if is_built_in else frozenset()
+
+
 @cache
 def _built_in_variables() -> frozenset[str]:
-    """Return the variable names that the built-in playbooks declare in `vars:`."""
-    texts = [path.read_text(encoding="utf-8") for path in shipped("playbooks").glob("*.yml")]
-    blocks = [match[1] for text in texts for match in _VARIABLES.finditer(text)]
-    return frozenset(name for block in blocks for name in _NAME.findall(block))
+    return frozenset().union(*map(_declared_in, shipped("playbooks").glob("*.yml")))
+
+
+def _declared_in(playbook: Path) -> set[str]:
+    blocks = _VARIABLES.findall(playbook.read_text(encoding="utf-8"))
+    return {name for block in blocks for name in _NAME.findall(block)}
 
 
 def _texts(folders: Iterable[Path]) -> list[str] | None:

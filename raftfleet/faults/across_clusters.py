@@ -73,7 +73,9 @@ class AcrossClusters:
             # The DCS goes first, so that no failover can begin with members that are about to be
             # lost. A node that other units require goes last, or systemd would stop them gracefully.
             cluster, fault = entry
-            required = others.stops_dependents(cluster, fault.targets[0], signal)
+            required = others.stops_dependents(
+                cluster, fault.targets[0], "KILL" if kind == "kill" else "TERM"
+            )
             return required, cluster == others.name
 
         is_loss = signal == "KILL" and any(self._selects(kind) for kind in ("host", "zone"))

@@ -1,13 +1,25 @@
 """The fault that stops or kills a node. The undo starts the node again."""
 
 from collections.abc import Sequence
-from typing import ClassVar
+from typing import ClassVar, Final
 
 from raftfleet.cluster import Ending, TaskControl
 from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS, is_externally_managed
 from raftfleet.util.reasons import Cause, Reason
 
-__all__ = ["Stop"]
+__all__ = ["AUTO", "SIGNALS", "Stop", "signal_for"]
+
+AUTO: Final = "auto"
+SIGNALS: Final = (AUTO, "INT", "TERM", "KILL")
+"""The values of a task's argument `signal`."""
+
+
+def signal_for(control: TaskControl, node: str, signal: str) -> str:
+    """Resolve `AUTO` to INT for a deployed node, and to the product's signal for any other node."""
+    if signal != AUTO:
+        return signal
+    is_external = any(n.name == node and is_externally_managed(n.variables) for n in control.nodes)
+    return control.system.stop_signal if is_external else "INT"
 
 
 class Stop:
@@ -51,7 +63,7 @@ class Stop:
         """Stop the node and return whether its process has exited."""
         stopped = control.cluster.stop(
             self.targets[0],
-            self.signal,
+            signal_for(control, self.targets[0], self.signal),
             self.grace,
             undo_later=control.undoes_faults,
             with_all=self.with_all,

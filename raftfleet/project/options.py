@@ -45,6 +45,8 @@ class RunOptions:
     runs: Path = Path("runs")
     extra_vars: Mapping[str, Any] = field(default_factory=dict)
     """The variables of `-e`."""
+    refuses_unused: bool = False
+    """Whether a variable of `-e` is an error if none of the built-in drills of the run reads it."""
     allow: Sequence[str] = ()
     """The risks to which the user consents, like `--allow`, such as `["break-quorum"]`."""
     command_line: Sequence[str] = field(default=(), repr=False)

@@ -19,6 +19,7 @@ lazy from raftfleet.cluster.membership.unlisted import compare_membership
 lazy from raftfleet.domain.cluster.cluster_state import ClusterState
 lazy from raftfleet.drills.preflight.before_drill import is_observable
 lazy from raftfleet.drills.preflight.one_cluster import require_one_cluster
+lazy from raftfleet.drills.preflight.stop_signal import require_stop_signal
 lazy from raftfleet.faults import injects_faults, stalls_nodes
 lazy from raftfleet.playbook import Playbook
 lazy from raftfleet.project.fleet import Fleet
@@ -64,6 +65,11 @@ class Preflight:
         """
         if self._fleet.externally_managed and not begins_with_drill(playbooks):
             require_one_cluster(self._fleet, self._control)
+
+    def require_stop_signal(self, signal: str) -> None:
+        """Raise `UsageError` if a node's supervisor would replace the requested signal."""
+        if self._fleet.externally_managed:
+            require_stop_signal(self._control(), signal)
 
     def check_faults(self, playbooks: Sequence[Playbook]) -> None:
         """Warn about unsupported faults and watchdogs, and then call `check_failover`.

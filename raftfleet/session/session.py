@@ -252,6 +252,8 @@ class Session:
         nodes = self.fleet.nodes if any(map(acts_on_cluster, playbooks)) else ()
         if any(map(is_shipped, playbooks)) and not self.fleet.hosts:  # or it would pass vacuously
             raise self.fleet.no_cluster()
+        if nodes and (signal := self.options.extra_vars.get("stop_signal")) in ("INT", "TERM"):
+            self.preflight.require_stop_signal(signal)
         installs = installs or any(
             step.path == shipped("playbooks", "upgrade.yml") for step in steps
         )

@@ -57,6 +57,7 @@ def check_variables(
         system=fleet.system.name,
         folders=folders,
         others=[str(host.variables) for host in fleet.inventory.hosts.values()],
+        strict=options.refuses_unused,
     )
     for warning in warnings:
         warn(warning)

@@ -137,5 +137,6 @@ def test_the_plan_asks_for_consent_only_to_faults_that_would_reset_the_host(
     project = fleet_project({"hosts.yml": INVENTORY})
     for host in ("n1", "n2", "n3"):
         project.fake(host)
-    ran = project.run("drill", "-e", "victim=leader", *words.split(), "--plan")
+    victim = () if words == "d-rolling" else ("-e", "victim=leader")
+    ran = project.run("drill", *victim, *words.split(), "--plan")
     assert ("`--allow reset-hosts` is needed" in ran.check().out) is is_needed

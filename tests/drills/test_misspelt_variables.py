@@ -77,10 +77,30 @@ def test_a_drill_without_variables_says_so() -> None:
     assert refused.value.hint.startswith("the drill has no variables of its own")
 
 
-def test_a_variable_of_another_drill_gets_a_warning(project: FleetProject) -> None:
-    code, output = plan(project, "d-rolling", "-e", "victim=leader")
+@pytest.mark.parametrize("name", ["victim", "colour", "signal", "raft_stop_signal"])
+def test_a_variable_that_no_built_in_drill_of_the_run_reads_is_refused(
+    project: FleetProject, name: str
+) -> None:
+    code, output = plan(project, "d-rolling", "-e", f"{name}=x")
+    assert code == 5, output
+    assert f"nothing in this drill reads the variable `{name}`" in output
+
+
+@pytest.mark.parametrize(
+    "given", ["victims=all", "etcd_user=x", "n=1 rounds='{{ n }}'", "allow_quorum_loss=true"]
+)
+def test_a_built_in_drill_accepts_variables_with_other_readers(
+    project: FleetProject, given: str
+) -> None:
+    code, output = plan(project, "d-rolling", "--fail-fast", "--no-audit", "-e", given)
     assert code == 0, output
-    assert re.search(r"warning: nothing .*reads `victim`; the drill's variables", output)
+
+
+def test_a_variable_of_another_drill_in_a_file_gets_a_warning(project: FleetProject) -> None:
+    project.write("shared.yml", "{victim: leader, colour: red}")
+    code, output = plan(project, "d-rolling", "-e", "@shared.yml")
+    assert code == 0, output
+    assert re.search(r"warning: .*nothing .*reads `victim`; the drill's variables", output)
 
 
 def test_drills_that_run_together_need_not_all_read_a_variable(project: FleetProject) -> None:

@@ -59,7 +59,8 @@ def old_hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     ],
 )
 def test_a_drill_runs_its_script(old_hosts: Fleet, drill: str, script: str) -> None:
-    output = old_hosts.run("drill", drill, "-i", old_hosts.inventory, "-e", "seconds=3")
+    short = ("-e", "seconds=3") if drill in {"clock-jump", "slow-link"} else ()
+    output = old_hosts.run("drill", drill, "-i", old_hosts.inventory, *short)
     assert output.code == 0, output.text
     logs = [(host.root / "run/python3.log").read_text() for host in hosts_of(old_hosts)]
     assert script in "".join(logs)

@@ -34,7 +34,7 @@ from raftfleet.util.record import Record
 from .processes import exit_in, find
 lazy from .exit_wait import ExitWait
 
-__all__ = ["Ending", "Stopped", "dead_man_scripts", "signal_number", "stop"]
+__all__ = ["Ending", "Stopped", "dead_man_scripts", "signal_name", "signal_number", "stop"]
 
 _MARGIN = 15.0
 """Seconds beyond the grace period for connecting, starting interpreters and reading the result."""
@@ -90,7 +90,7 @@ def signal_number(name: str) -> int:
         raise UsageError(f"{name!r} is not a signal", hint=hint) from None
 
 
-def _signal_name(word: str) -> str:
+def signal_name(word: str) -> str:
     """Return a signal's name without SIG, given its name or number, or "" if it is unknown."""
     with suppress(ValueError, UsageError):
         number = int(word) if word.isdecimal() else signal_number(word)
@@ -176,7 +176,7 @@ def stop(
     if units := tuple(map(plain, reply.all("stopping"))):
         recorder.record(ev.DependentsStopped(node=shell.node.name, units=units))
     if "sends" in reply:  # an external supervisor chooses the signal
-        name = _signal_name(reply.last("sends")) or name
+        name = signal_name(reply.last("sends")) or name
     activity, unfinished = (wait.activity, wait.unfinished) if wait else ("", "")
     record = _StopRecord(shell, incarnation, name, recorder, clocks, reply, activity, unfinished)
     stopped = record.write(led)

@@ -71,6 +71,7 @@ class ExternalSupervisor:
         only_root: Whether these commands always need root, even without ``ansible_become``.
         output_file: The file that receives the node's output, if any.
         keeps_output: Whether the supervisor captures the node's output.
+        takes_signal: Whether a graceful stop sends the signal that a task requests.
         no_output: The hint to show if the output cannot be read.
         starts_within: The seconds that the node's process can take to appear after a start. A
             longer `raft_start_timeout` replaces it, for example for a recovery in `ExecStartPre=`.
@@ -82,6 +83,7 @@ class ExternalSupervisor:
     no_output = "docs/guides/privileges.md lists the required privileges"
     keeps_records = False
     keeps_output = True
+    takes_signal = False
     starts_within = 8.0
     variable: ClassVar[str]
     functions: str

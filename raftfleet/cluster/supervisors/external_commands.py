@@ -65,10 +65,13 @@ class ExternalCommands(ExternalSupervisor):
         self.commands = _read(node.name, node.variables)
         pid = self.commands["pid"]
         find = f"cat {quote(pid)}" if _PATH.fullmatch(pid) else pid
-        signal = "TERM"
-        if "stop" not in self.commands:
-            signal = system.stop_signal
-            self.commands["stop"] = f"pid=$({find}); ! kill -0 $pid || kill -{signal} $pid"
+        self.takes_signal = "stop" not in self.commands
+        signal, self._stops = "TERM", dict[str, str]()
+        if self.takes_signal:
+            signal, stop = system.stop_signal, f"pid=$({find}); ! kill -0 $pid || kill -"
+            self.commands["stop"] = f"{stop}{signal} $pid"
+            for name in {"INT", "TERM"} - {signal}:
+                self._stops[name] = f"sh -c {quote(f'{stop}{name} $pid')}"
         others = "" if node.variables.get(PROCESS) else self.commands.get("others", "")
         self.root_commands = {
             "start": f"sh -c {quote(self.commands['start'])}",
@@ -85,6 +88,7 @@ class ExternalCommands(ExternalSupervisor):
         self.variables = {
             **self.variables,
             **commands,
+            **{f"stop_by_{name}": self._stops.get(name, "") for name in ("INT", "TERM")},
             "pid_command": f"sh -c {quote(find)}",
             "stop_signal": signal,
             "pid_programs": " ".join(_programs_in(find)),
@@ -110,6 +114,10 @@ class ExternalCommands(ExternalSupervisor):
             self.variables = {**self.variables, "wrapper_unit": unit[1]}
             self.functions += JOURNAL_FUNCTIONS
             self.keeps_output, self.no_output = True, NO_JOURNAL
+
+    def planned(self, use: str) -> str:
+        """Return the command for `--plan`. ``use`` can also be the name of a graceful signal."""
+        return self._stops.get(use) or self.root_commands.get(use, self.root_commands["stop"])
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:
         """Parse the unit's entries in the journal."""

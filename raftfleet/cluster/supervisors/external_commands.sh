@@ -1,5 +1,5 @@
 # Controls a node with the shell commands $start_command, $stop_command, $kill_command and $pid_command.
-# $stop_signal is the signal that $stop_command sends.
+# $stop_signal is the signal that $stop_command sends. $stop_by_INT and $stop_by_TERM, if set, send another.
 exit_wait=0 # the exit is never recorded
 
 # The commands of a node that the login user has started need no sudo, although faults can use it.
@@ -58,7 +58,18 @@ can_start() {
   echo "hint that command has to print one number, the pid of the node's process, and nothing while the node does not run"
   return 1
 }
-can_stop() { can_start && can_run "$control_programs"; }
+can_stop() {
+  can_start && can_run "$control_programs" || return 1
+  case $signal in 2) name=INT other=$stop_by_INT ;; 15) name=TERM other=$stop_by_TERM ;; *) other= ;; esac
+  [ -n "$other" ] || return 0
+  # A shell starts a background job with SIGINT ignored, and a JVM keeps it so.
+  ignored=$(sed -n 's/^SigIgn:.*\(....\)$/\1/p' "/proc/$main/status" 2>/dev/null)
+  if [ $((0x${ignored:-0} >> (signal - 1) & 1)) = 1 ]; then
+    printf '%s\n' "refused its process ignores SIG$name" "hint omit \`stop_signal\` and \`signal\`, so that it gets SIG$stop_signal"
+    return 1
+  fi
+  stop_command=$other stop_signal=$name
+}
 
 # The command's output is discarded, because the node could keep writing to it for months.
 start_process() {

@@ -12,10 +12,12 @@ import msgspec
 
 from raftfleet.commands.single_points import single_points
 from raftfleet.domain.drill_names import listed_name
+from raftfleet.drills.misspelt_variables import variables_of_other_drills
 from raftfleet.drills.preflight.disk_space import check_free_space
 from raftfleet.errors import ConsentError, TaskError, UnreachableError, UsageError
 from raftfleet.journal import make_run_folder, set_latest
 from raftfleet.judge.results.exports import Exports
+from raftfleet.project.extra_vars import extra_variables
 from raftfleet.project.fleet import offline_fleet
 from raftfleet.project.options import PROJECT
 from raftfleet.project.unused_settings import warn_about_unused_settings
@@ -213,7 +215,13 @@ class Validator:
         for key, value in drill.step(options.extra_vars).extra_vars.items():
             plain = isinstance(value, str | int) and " " not in str(value)
             words += ["-e", f"{key}={value}" if plain else json.dumps({key: value})]
-        words += [word for variables in self._request.extra_vars for word in ("-e", variables)]
+        unread = variables_of_other_drills(drill.path)  # `raftfleet drill` would refuse them
+        for text in self._request.extra_vars:
+            given = {} if text.startswith("@") else extra_variables([text])
+            if unread.isdisjoint(given):
+                words += ["-e", text]
+            elif read := {name: given[name] for name in given if name not in unread}:
+                words += ["-e", json.dumps(read, default=str)]
         if risks := options.allowed_on(cluster):
             words += ["--allow", ",".join(risks)]
         for key, limit in options.limits.items():

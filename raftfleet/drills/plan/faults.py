@@ -71,7 +71,9 @@ class DryRunNodes:
         if model.is_unassisted:
             undo = f"by its supervisor. Otherwise {undo}"
         default = f"kill -{signal} its process"
-        does = self._external_command(name, "kill" if signal == "KILL" else "stop") or default
+        does = (
+            self._external_command(name, "kill" if signal == "KILL" else "stop", signal) or default
+        )
         if with_all:
             does = "kill the kubelet and all static pods of its host; with k3s, its server"
             summary = f"kill the kubelet and all static pods on the host of {target}"
@@ -150,13 +152,15 @@ class DryRunNodes:
         command = self._model.system.deploy.command(self._model.node(name))
         return f"cd {command.cwd} && {command.line}" if command.cwd else command.line
 
-    def _external_command(self, name: str, use: str) -> str:
+    def _external_command(self, name: str, use: str, signal: str = "") -> str:
         """Return the command, such as a `systemctl` call, that would start, stop or kill a node.
 
         ``use`` is "start", "stop" or "kill". Returns "" for a node that raftfleet deployed itself.
         """
         supervisor = external_supervisor(self._model.system, self._model.node(name), "")
-        return "" if supervisor is None else supervisor.planned(use)
+        if supervisor is None:
+            return ""
+        return supervisor.planned(signal if use == "stop" and supervisor.takes_signal else use)
 
     def check_wipe(self, names: Sequence[str]) -> None:
         """Do nothing, because a dry run does not inspect the data directories."""

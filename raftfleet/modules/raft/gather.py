@@ -6,6 +6,7 @@ from typing import Any
 
 from raftfleet.errors import TaskError
 from raftfleet.faults import Stop, inject
+from raftfleet.faults.stop import AUTO, SIGNALS, signal_for
 from raftfleet.playbook.module import Argument, ModuleContext, Result, Status
 lazy from raftfleet.cluster import RaftView
 
@@ -28,7 +29,7 @@ class RaftGather(RaftModule):
 
     Arguments:
         tries: The maximum number of restarts (default 20). With 0, the module only checks.
-        signal: The signal that stops a node (default INT).
+        signal: The signal that stops a node, as for `raft_stop`.
         grace: The seconds that a node is given to exit (default 25).
 
     The result has the keys `met` (whether it succeeded), `node` (the leader) and `nodes` (the
@@ -39,7 +40,7 @@ class RaftGather(RaftModule):
     arguments = frozendict(
         {
             "tries": Argument("int", default=20),
-            "signal": Argument(default="INT", choices=("INT", "TERM", "KILL")),
+            "signal": Argument(default=AUTO, choices=SIGNALS),
             "grace": Argument("float", default=25.0),
         }
     )
@@ -86,6 +87,7 @@ class RaftGather(RaftModule):
 
     def _restart(self, victim: str, signal: str, grace: float) -> None:
         control = self.control
+        signal = signal_for(control, victim, signal)
         if not inject(control, Stop(victim, signal, grace)):
             raise TaskError(
                 f"{victim} is still alive {grace:g} s after SIG{signal}. raft_gather was "

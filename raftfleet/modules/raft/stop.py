@@ -6,6 +6,7 @@ from typing import Any
 from raftfleet.cluster import RaftView, select
 from raftfleet.errors import PrerequisiteError, UnreachableError
 from raftfleet.faults import Stop, inject
+from raftfleet.faults.stop import AUTO, SIGNALS, signal_for
 from raftfleet.faults.stop_quorum import stop_together, voters_to_stop_together
 from raftfleet.playbook.module import Argument, ModuleContext, Result, Status
 from raftfleet.util.reasons import Cause, FaultSkipped
@@ -36,7 +37,9 @@ class RaftStop(HostWideModule):
         node: The target nodes (required). Nodes that are already down are skipped. ``proxies``
             selects each proxy that has a standby instead, as in the drill `lose-proxy`: it stays down
             until the application works without it, and is started again before the next one.
-        signal: The signal to send (default INT).
+        signal: The signal to send. The default, ``auto``, is INT for a node that raftfleet deployed,
+            and the product's signal for a node that was started by hand. A unit, a container, a pod
+            and a `stop` command in `raft_commands` send their own signal in place of INT and TERM.
         grace: The seconds that a node is given to exit (default 25).
 
     The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
@@ -46,7 +49,7 @@ class RaftStop(HostWideModule):
 
     name = "raft_stop"
     arguments = fault_arguments(
-        signal=Argument(default="INT", choices=("INT", "TERM", "KILL")),
+        signal=Argument(default=AUTO, choices=SIGNALS),
         grace=Argument("float", default=25.0),
     )
 
@@ -90,10 +93,7 @@ class RaftStop(HostWideModule):
         up = (node for node in view.leaders_last if node in chosen and node in view.up)
         wanted = self.within_limit(node for node in up if node not in silent)
         led = list(view.led_by(wanted[0])) if wanted else []
-        signal, grace = (
-            arguments.get("signal", "KILL"),
-            arguments["grace"],
-        )  # `raft_kill` has no signal
+        signal, grace = arguments.get("signal", "KILL"), arguments["grace"]  # `raft_kill` has none
         alive = []
         stopping = [] if context.check_mode else list(wanted)
         if stopping[1:] and not control.guarded:  # a refusal must not leave some nodes stopped
@@ -116,6 +116,7 @@ class RaftStop(HostWideModule):
                     return Result(Status.SKIPPED, error.message, values=values)
         stuck, killed = stop_together(control, together, signal, grace, context.progress)
         alive += stuck
+        signal = signal_for(control, alive[0], signal) if alive else signal
         notes = {
             f"still alive {grace:g} s after SIG{signal}": alive,
             "killed, because a graceful shutdown needs a quorum": killed,

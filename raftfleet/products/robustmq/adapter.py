@@ -67,6 +67,7 @@ class RobustMQ(System):
     )
     groups = ("metadata_0", "offset_0", "data_0")
     vote_order = VOTE_ORDER
+    stop_signal = "INT"
     snapshots_lose_data = True  # `empty-snapshot` in defects.yml, which no release has fixed
     messaging = LISTENERS
     writes_cover = "the meta service"

@@ -1,6 +1,7 @@
 """Tests nodes that are controlled with `raft_commands`."""
 
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -10,6 +11,7 @@ from raftfleet.cluster.inspection.discovery import find_setup
 from raftfleet.cluster.process.node_process import NodeProcess
 from raftfleet.cluster.process.stop import Ending
 from raftfleet.cluster.supervisors import supervisor_of
+from raftfleet.drills.preflight.stop_signal import require_stop_signal
 from raftfleet.errors import NodeError, TaskError, UsageError
 from raftfleet.journal.events import NodeExited, NodeSignalled
 from raftfleet.testing.system import FakeSystem
@@ -62,18 +64,44 @@ def test_the_commands_keep_the_locale_of_the_login(bench: Bench, monkeypatch) ->
     assert set(log.read_text().split()) == {f"{use}=unset" for use in given}
 
 
-def test_without_a_stop_the_system_s_own_signal_ends_it(bench: Bench) -> None:
-    process = node(bench)
-    del process.shell.node.variables["raft_commands"]["stop"]  # type: ignore[attr-defined]
+def without_stop(bench: Bench, default: str, traps: str) -> NodeProcess:
+    folder = bench.folder / "n1"
+    script = folder / "node.sh"
+    shell = node(bench, start=f"setsid -f env --default-signal sh {script}").shell
+    script.write_text(f"{traps}; echo $$ >{folder}/pid; while sleep 0.05; do :; done")
+    del shell.node.variables["raft_commands"]["stop"]  # type: ignore[attr-defined]
     system = FakeSystem()
-    system.stop_signal = "QUIT"
-    process = NodeProcess(
-        process.shell, system, bench.recorder, HostClocks(bench.recorder, bench.clock)
-    )
+    system.stop_signal = default
+    process = NodeProcess(shell, system, bench.recorder, HostClocks(bench.recorder, bench.clock))
     process.start()
-    assert process.stop("INT", 10.0).ending is Ending.EXITED
-    assert bench.only(NodeSignalled).signal == "QUIT"
-    assert not process.found()
+    return process
+
+
+@pytest.mark.parametrize("default", ["INT", "TERM"])
+@pytest.mark.parametrize("signal", ["INT", "TERM"])
+def test_without_a_stop_it_gets_the_requested_signal(
+    bench: Bench, default: str, signal: str
+) -> None:
+    received = bench.folder / "received"
+    traps = f'for name in INT TERM; do trap "echo $name >{received}; exit" $name; done'
+    process = without_stop(bench, default, traps)
+    assert process.stop(signal, 10.0).ending is Ending.EXITED
+    assert bench.only(NodeSignalled).signal == received.read_text().strip() == signal
+    assert f"kill -{signal} " in process.supervisor.planned(signal)  # type: ignore[attr-defined]
+
+
+def test_an_ignored_signal_is_refused_unless_it_is_the_products_own(bench: Bench) -> None:
+    process = without_stop(bench, "TERM", "trap '' INT TERM")
+    with pytest.raises(TaskError, match="ignores SIGINT"):
+        process.stop("INT", 10.0)
+    assert process.stop("TERM", 0.2).ending is Ending.ALIVE
+    assert process.stop("KILL", 10.0).ending is Ending.EXITED
+
+
+def test_stop_signal_is_refused_if_a_command_decides_the_signal(bench: Bench) -> None:
+    cluster = SimpleNamespace(names=["n1"], process=lambda _: node(bench))
+    with pytest.raises(UsageError, match="n1 is stopped by `stop` of its `raft_commands`"):
+        require_stop_signal(SimpleNamespace(cluster=cluster, limit=None), "INT")  # type: ignore[arg-type]
 
 
 def test_what_brings_it_back_after_a_crash_is_stopped_too(bench: Bench) -> None:

@@ -17,6 +17,10 @@ lazy from pathlib import Path
 import yaml
 
 from raftfleet import sandbox
+from raftfleet.domain.drill_names import drill_id
+from raftfleet.drills.misspelt_variables import variables_of_other_drills
+from raftfleet.project.shipped_drills import drills as built_in_drills
+from raftfleet.project.shipped_drills import playbook_of
 from tests.e2e.conftest import Fleet, Output, sandbox_hosts
 from tests.e2e.hardening import LOGIN, Hardening, harden
 from tests.requirements import need
@@ -114,8 +118,10 @@ class Hosts:
 
     def drill(self, *words: str, victim: str = "leader") -> Output:
         """Run a drill with the inventory that `init` wrote."""
-        drill = ("drill", *words, "-e", f"victim={victim}", "-i", self.fleet.inventory)
-        return self.fleet.run(*drill, timeout=300)
+        drills = [playbook_of(word) for word in words[:1] if drill_id(word) in built_in_drills()]
+        has_victim = all("victim" not in variables_of_other_drills(path) for path in drills)
+        target = ("-e", f"victim={victim}") if has_victim else ()
+        return self.fleet.run("drill", *words, *target, "-i", self.fleet.inventory, timeout=300)
 
     def crash(self, leader: Callable[[], str], group: str = "") -> dict[str, Any]:
         """Run `init` and `crash`, check that the drill passes, and return its summary.

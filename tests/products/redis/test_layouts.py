@@ -143,7 +143,8 @@ def start_instance(hosts: Hosts, host: str, name: str, program: str, config: str
 
 
 def assert_passes(fleet: Fleet, drill: str, *options: str) -> None:
-    options = ("-i", str(fleet.inventory), "-e", "victim=leader", *options)
+    victim = () if drill == "d-rolling" else ("-e", "victim=leader")
+    options = ("-i", str(fleet.inventory), *victim, *options)
     output = fleet.run("drill", drill, *options, timeout=300)
     assert output.code == 0, output.text
 
