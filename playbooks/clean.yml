@@ -3,7 +3,8 @@
 #
 # Risk (high): kills all nodes and deletes all their data.
 #
-# Only directories that contain raftfleet's marker file are emptied. The binary, configuration and logs are kept.
+# Only directories that contain raftfleet's marker file are emptied. Of etcd and RobustMQ nodes that were started by
+# hand, only the product's own data files are deleted. The binary, configuration and logs are kept.
 - name: Wipe
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

@@ -51,8 +51,9 @@ lazy from .show_plan import show_plan
 @click.option(
     "--clean",
     is_flag=True,
-    help="First kill all nodes, EMPTY THEIR DATA DIRECTORIES and start them one by one. With "
-    "`build-check`, also deploy the inventory's binary and configuration.",
+    help="First kill all nodes, DELETE THEIR DATA and start them one by one. With "
+    "`build-check`, also deploy the inventory's binary and configuration. Nodes that were started "
+    "by hand restart on the binary that is on their host.",
 )
 @click.option(
     "--repeat",

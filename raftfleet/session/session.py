@@ -63,7 +63,7 @@ from raftfleet.util.redaction import without_secrets
 lazy from raftfleet.cluster import Control, TaskControl
 lazy from raftfleet.cluster.inspection.watchdogs import Watchdog
 lazy from raftfleet.drills.misspelt_variables import MisnamedLimits
-lazy from raftfleet.drills.preflight.build import steps_for_build
+lazy from raftfleet.drills.preflight.build import require_build, steps_for_build
 lazy from raftfleet.inventory import Host
 lazy from raftfleet.judge.verdict import Judgement, judge
 lazy from raftfleet.judge.verdict.certain import certain_violations, is_unproven
@@ -289,6 +289,8 @@ class Session:
         if any(map(acts_on_cluster, playbooks)) and not self.options.play.check:
             if self.options.limit is None:
                 self.preflight.require_one_cluster(playbooks)
+            if prepared[start][0].build and self.fleet.externally_managed:
+                require_build(self.fleet, self.control())  # before a needless question
             self.obtain_consent(prepared[start:])
         self._runner.run(prepared, start, FactCache() if remember else None)
         return self.conclude()

@@ -6,8 +6,9 @@ from functools import cached_property
 from typing import Final
 
 from raftfleet.cluster.concurrently import on_each
+from raftfleet.cluster.hosts.host_shell import plain
 from raftfleet.cluster.process.start_script import START, start_file
-from raftfleet.cluster.supervisors import is_externally_managed
+from raftfleet.cluster.supervisors import ExternalCommands, is_externally_managed
 from raftfleet.errors import RaftfleetError, UsageError
 from raftfleet.journal.events import SettingsDiffer
 from raftfleet.journal.events.cluster import short_checksum
@@ -15,6 +16,8 @@ from raftfleet.systems.program import named_binary
 from raftfleet.systems.protocol import Artifact, Node, System, needed
 lazy from raftfleet.cluster.hosts.host_shell import HostShell, Reply
 lazy from raftfleet.journal import Recorder
+
+from .program_names import INTERPRETERS
 
 __all__ = ["Builds"]
 
@@ -24,8 +27,8 @@ _TIMEOUT: Final = 120.0
 class Builds:
     """The binaries and configuration files of a cluster's nodes, as installed and as running.
 
-    ``checksums`` has the SHA-256 of each node's running binary at the latest inspection. It omits a
-    binary that raftfleet did not deploy, unless the inventory names one.
+    ``checksums`` has the SHA-256 of each node's running binary at the latest inspection. It omits an
+    interpreter, and the binary of a unit, container or pod unless the inventory names one.
     """
 
     def __init__(self, system: System, shells: Mapping[str, HostShell], recorder: Recorder) -> None:
@@ -34,12 +37,13 @@ class Builds:
         self.checksums: dict[str, str] = {}
 
     def identify(self, *, warn: bool) -> None:
-        """Read the checksums. With ``warn``, record a warning for a binary that is not the inventory's."""
+        """Read the checksums. With ``warn``, record a warning for a binary that is not the current one."""
         differences, _ = self._inspect(with_configuration=False)
         for names, text in _grouped(differences) if warn else ():
             if text not in self._warnings:
                 self._warnings.add(text)
-                advice = "To test the inventory's binary, run `raftfleet down` and `raftfleet up`"
+                which = "inventory's" if self._named[names[0]] else "new"
+                advice = f"To test the {which} binary, run `raftfleet down` and `raftfleet up`"
                 is_valid = not isinstance(self._named[names[0]], UsageError)
                 self._recorder.record(
                     SettingsDiffer(nodes=names, text=f"{text}. {advice}" if is_valid else text)
@@ -48,6 +52,7 @@ class Builds:
     def differences(self) -> list[str]:
         """Describe each binary and configuration file that is not known to be the inventory's.
 
+        The binary of an externally managed node also differs if its file was replaced since the start.
         Raises `RaftfleetError` if a host cannot be inspected.
         """
         differences, errors = self._inspect(with_configuration=True)
@@ -81,19 +86,34 @@ class Builds:
                 )
                 binary = None
             node = shell.node
-            is_deployed = self._system.deploy and not is_externally_managed(node.variables)
-            if not (is_deployed or named[name]):
+            is_external = is_externally_managed(node.variables)
+            is_deployed = self._system.deploy and not is_external
+            compares = is_external and (
+                with_configuration or isinstance(shell.supervisor, ExternalCommands)
+            )
+            if not (is_deployed or named[name] or compares):
                 return
             files = self._files(node) if is_deployed and with_configuration else {}
             path = str(node.home / binary.target) if is_deployed and binary else ""
             home = str(node.home) if is_deployed else ""
-            reply = shell.ask("build.sh", *files, timeout=_TIMEOUT, home=home, binary=path)
+            reply = shell.ask(
+                "build.sh",
+                *files,
+                timeout=_TIMEOUT,
+                home=home,
+                binary=path,
+                named="yes" if binary else "",
+                compares="yes" if compares else "",
+                interpreters=INTERPRETERS,
+            )
             checksums[name] = reply.last("running")
             if files and "file" not in reply:
                 differences[name].append("nothing is deployed")
                 return
             differences[name] += _binary_differences(reply, binary, path) if binary else ()
             differences[name] += _file_differences(reply, files)
+            for file in map(plain, reply.all("replaced")):
+                differences[name].append(f"{file} was replaced after the node started")
 
         errors = on_each(self._shells, inspect)
         self.checksums = {name: checksums[name] for name in self._shells if checksums.get(name)}

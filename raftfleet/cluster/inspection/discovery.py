@@ -17,7 +17,11 @@ from typing import Any, Final
 from raftfleet.cluster.api.settings import ON_HOST
 from raftfleet.cluster.hosts.host_shell import HostShell, Reply, plain
 from raftfleet.cluster.nodes import identity_of
-from raftfleet.cluster.supervisors import EXTERNAL_SUPERVISORS, external_supervisor
+from raftfleet.cluster.supervisors import (
+    EXTERNAL_SUPERVISORS,
+    ExternalCommands,
+    external_supervisor,
+)
 from raftfleet.errors import UnsupportedNodeError, UsageError, nearest_hint
 from raftfleet.inventory.hash_behaviour import merged
 from raftfleet.systems.protocol import Discovery, Node, RunningProcess, System
@@ -133,7 +137,7 @@ def read_setup(system: System, shell: HostShell, timeout: float) -> NodeSetup:
     if "refused" in reply:
         raise _no_such(shell.node, reply)
     container = _container(reply, system, f"{shell.node.name}: {shell.supervisor}")
-    running = _process(reply, container, (), "")
+    running = _process(reply, shell, container, ())
     planned = running
     if container:
         if not (isinstance(container, ContainerSetup) and _is_wrapped(running)):
@@ -176,7 +180,7 @@ def _settings_of_process(
     if discovery is None:
         return {}
     try:
-        process = _process(reply, container, discovery.programs, f"{node.name}: {shell.supervisor}")
+        process = _process(reply, shell, container, discovery.programs)
     except UsageError as error:
         if "raft_system" not in node.variables:
             error.hint = "set `raft_system`, or run `raftfleet init` to detect the product"
@@ -234,7 +238,10 @@ def _read(shell: HostShell, paths: Sequence[str]) -> dict[str, str]:
 
 
 def _process(
-    reply: Reply, container: ContainerSetup | PodSetup | None, programs: Sequence[str], source: str
+    reply: Reply,
+    shell: HostShell,
+    container: ContainerSetup | PodSetup | None,
+    programs: Sequence[str],
 ) -> RunningProcess:
     if container and "environment" not in reply:
         environment = container.environment
@@ -246,8 +253,11 @@ def _process(
         arguments = planned = _planned_arguments(_text(reply.last("planned.command")), environment)
     if "arguments" in reply:
         arguments = _text(reply.last("arguments")).removesuffix("\0").split("\0")
+    elif isinstance(shell.supervisor, ExternalCommands) and (manual := shell.supervisor.manual):
+        arguments = planned = [*manual.arguments]
+        environment = {"PWD": manual.folder, **manual.environment}
     if program := plain(reply.last("program")):
-        _check_program(programs, program, arguments, source)
+        _check_program(programs, program, arguments, f"{shell.node.name}: {shell.supervisor}")
     folder, user = (plain(reply.last(key, "")) for key in ("folder", "user"))
     logs = sorted({*map(plain, reply.all("log"))}) if "lists_logs" in reply else None
     return RunningProcess(

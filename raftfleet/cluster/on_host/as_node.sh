@@ -13,12 +13,13 @@ if [ -n "$life_pid" ]; then
   done <"/proc/$life_pid/status"
 else
   [ -z "$node_unit" ] || node_user=$(systemctl show --property=User --value -- "$node_unit")
+  [ -z "$node_owner" ] || node_user=$(id -un "$node_owner" 2>/dev/null) || node_user=$node_owner
   node_user=${node_user:-root}
   node_uid=$(id -u "$node_user" 2>/dev/null)
   node_groups=$(id -G "$node_user" 2>/dev/null | tr ' ' ,)
 fi
 [ -z "$container$manifest" ] || node_root=/proc/${life_pid:-none}/root
-{ [ -n "$life_pid" ] && cd "/proc/$life_pid/cwd"; } 2>/dev/null || cd /
+enter_folder
 
 # print_node_user KEY: prints the key, followed by the name of the node's user.
 print_node_user() {

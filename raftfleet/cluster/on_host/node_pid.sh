@@ -14,3 +14,14 @@ else
   planned_setup() { :; }
   can_start() { :; }
 fi
+
+# start_folder: prints the working directory of the node's next start. Fails if it is unknown.
+start_folder() {
+  planned=$manual_folder
+  [ -z "$node_unit" ] || [ -n "$container" ] || planned=$(systemctl show --property=WorkingDirectory --value -- "$node_unit")
+  case $planned in /* | [!/]/*) printf '%s\n' "/${planned#*/}" ;; *) false ;; esac
+}
+# enter_folder: changes to the directory against which the node resolves relative paths.
+enter_folder() {
+  if [ -n "$life_pid" ]; then cd "/proc/$life_pid/cwd"; else planned=$(start_folder) && cd "$planned"; fi 2>/dev/null || cd /
+}

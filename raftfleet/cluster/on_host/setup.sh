@@ -4,7 +4,7 @@
 # include node_pid.sh
 can_start || { known_names; exit 0; }
 if [ $# -gt 0 ]; then
-  [ -z "$life_pid" ] || cd "/proc/$life_pid/cwd" 2>/dev/null || cd /
+  enter_folder
 # include node_view.sh
   for pattern; do
     case ${container:+in}${manifest:+in}:$pattern in
@@ -41,7 +41,9 @@ if [ -n "$life_pid" ]; then
   else
     owner=$(id -un "$owner" 2>/dev/null) && echo "user $owner"
   fi
-elif [ -n "$node_unit" ] && [ -z "$container" ]; then
-  echo "user $(systemctl show --property=User --value -- "$node_unit")"
+else
+  folder=$(start_folder) && echo "folder $folder"
+  [ -z "$node_unit" ] || [ -n "$container" ] || echo "user $(systemctl show --property=User --value -- "$node_unit")"
+  [ -z "$manual_folder" ] || echo "user $(id -un "${node_owner:-0}" 2>/dev/null)"
 fi
 planned_setup

@@ -33,6 +33,7 @@ from .own_starts import has_started_between, remember_start
 from .processes import ExitRecord, Process, latest_process, process_in, program_of
 from .start_script import start_file
 lazy from .exit_wait import ExitWait
+lazy from .own_data import wipe_own_data
 lazy from .stop import Stopped
 
 __all__ = ["CONSOLE", "NodeProcess"]
@@ -548,11 +549,14 @@ class NodeProcess:
 
         Such a directory has no marker file, so `wipe` refuses to empty it.
         """
-        return "unmarked" in self._inspect_data()
+        return self.supervisor.externally_managed or "unmarked" in self._inspect_data()
 
     def check_wipe(self) -> None:
-        """Raise `NodeError` if a data directory is a symbolic link or has no marker file."""
-        self._raise_if_refused(self._inspect_data())
+        """Raise `NodeError` if `wipe` would refuse although the node is stopped."""
+        if self.supervisor.externally_managed:
+            wipe_own_data(self._system, self.shell, check=True)
+        else:
+            self._raise_if_refused(self._inspect_data())
 
     def _inspect_data(self) -> Reply:
         return self.shell.ask("unmarked.sh", *self._data_paths(), timeout=_TIMEOUT, marker=MARKER)
@@ -574,19 +578,18 @@ class NodeProcess:
         """Empty the node's data directories, and return those that had content.
 
         Raises `NodeError` and removes nothing if the node is running or a directory does not have
-        raftfleet's marker file.
+        raftfleet's marker file. A node that was started by hand has the rules of `wipe_own_data`.
         """
-        if self.supervisor.externally_managed:
-            raise NodeError(
-                f"{self.name} was not wiped: it is externally managed ({self.supervisor})",
-                hint="raftfleet removes only data of nodes that it deployed itself. Run this on a cluster that `raftfleet up` deployed",
-            )
-        paths = self._data_paths()
         with self._lock:
-            joins = str(self.shell.node.home / JOINS)
-            reply = self.shell.change("wipe.sh", *paths, timeout=_WIPE, marker=MARKER, joins=joins)
-            self._raise_if_refused(reply)
-            wiped = tuple(reply.all("wiped"))
+            if self.supervisor.externally_managed:
+                wiped = wipe_own_data(self._system, self.shell, check=False)
+            else:
+                paths, joins = self._data_paths(), str(self.shell.node.home / JOINS)
+                reply = self.shell.change(
+                    "wipe.sh", *paths, timeout=_WIPE, marker=MARKER, joins=joins
+                )
+                self._raise_if_refused(reply)
+                wiped = tuple(reply.all("wiped"))
             self._recorder.record(ev.NodeWiped(node=self.name, paths=wiped))
             return wiped
 

@@ -104,6 +104,7 @@ class ExternalCommands(ExternalSupervisor):
                 **self.variables,
                 "start_wait": str(round(self.starts_within * 100)),
                 "manual_program": self.manual.arguments[0],
+                "manual_folder": self.manual.folder,
                 "manual_line": " ".join(self.manual.arguments) if self.manual.is_plain else "",
                 "node_owner": self.manual.owner,
                 "product_names": "\n".join(sorted(names)),

@@ -82,11 +82,12 @@ class Launch(Record, frozen=True, kw_only=True):
 
 
 class ManualStart(Record, frozen=True):
-    """The command line and directory of a `Launch.command`, and its user's ID unless that is the caller."""
+    """The command line, directory and environment of a `Launch.command`, and its user's ID unless that is root."""
 
     arguments: tuple[str, ...]
     owner: str
     folder: str
+    environment: Mapping[str, str] = {}
 
     @property
     def is_plain(self) -> bool:
@@ -101,6 +102,8 @@ class ManualStart(Record, frozen=True):
                 words = shlex.split(match[3])
                 owner = _OWNER.search(match[2])
                 # The last two words redirect the output.
-                if arguments := words[words.index("nohup") + 1 : -2]:
-                    return cls((*arguments,), owner[1] if owner else "", shlex.split(match[1])[0])
+                end, folder = words.index("nohup"), shlex.split(match[1])[0]
+                environment = dict(word.partition("=")[::2] for word in words[:end])
+                if arguments := words[end + 1 : -2]:
+                    return cls((*arguments,), owner[1] if owner else "", folder, environment)
         return None

@@ -12,6 +12,7 @@ from raftfleet.systems import needed
 from raftfleet.util.reasons import joined
 lazy from raftfleet.cluster.hosts.host_faults import FaultPlan
 lazy from raftfleet.cluster.inspection.watchdogs import Watchdog
+lazy from raftfleet.cluster.process.own_data import own_data_patterns
 
 lazy from .dry_run_cluster import DryRunCluster
 
@@ -168,10 +169,15 @@ class DryRunNodes:
     def wipe(self, names: Sequence[str]) -> bool:
         """Record a dry-run step that empties the data directories of each of these nodes."""
         for name in names:
-            deploy = needed(self._model.system.deploy, "deploy", self._model.system)
-            paths = ", ".join(map(str, deploy.data_paths(self._model.node(name))))
+            system, node = self._model.system, self._model.node(name)
             undo = "none: it recovers its data from the other nodes"
-            does = f"empty {paths} (only if it contains raftfleet's marker file)"
+            if external_supervisor(system, node, ""):
+                does, undo = f"delete {', '.join(own_data_patterns(system, node))}", "none"
+            else:
+                paths = ", ".join(
+                    map(str, needed(system.deploy, "deploy", system).data_paths(node))
+                )
+                does = f"empty {paths} (only if it contains raftfleet's marker file)"
             self._model.note(
                 name, does, _WIPE, undo, harm="empty its data", summary=f"DELETE the data of {name}"
             )

@@ -7,6 +7,7 @@ from raftfleet.errors import TaskError, UsageError
 from raftfleet.project.shipped_drills import BuildUse, Step
 from raftfleet.systems.program import build_variables, named_binary
 lazy from raftfleet.cluster import Control
+lazy from raftfleet.cluster.process.own_data import wipe_obstacle
 lazy from raftfleet.project.fleet import Fleet
 
 __all__ = ["require_build", "steps_for_build"]
@@ -15,23 +16,29 @@ __all__ = ["require_build", "steps_for_build"]
 def steps_for_build(fleet: Fleet, steps: Sequence[Step]) -> Sequence[Step]:
     """Return the steps, without the deployment if there is nothing to deploy.
 
-    In that case, the hosts are compared with the inventory before any data is deleted. Raises
-    `UsageError` if the inventory names an invalid binary.
+    In that case, the hosts are compared with the inventory before any data is deleted. Externally
+    managed nodes are compared after their clean start instead, which runs the binary that is installed
+    now. Raises `UsageError` if the inventory names an invalid binary.
     """
     if _can_deploy(fleet) or all(step.build is not BuildUse.DEPLOYS for step in steps):
         return steps
-    first, *others = (step for step in steps if step.build is not BuildUse.DEPLOYS)
-    return [replace(first, build=BuildUse.REQUIRES), *others]
+    kept = [step for step in steps if step.build is not BuildUse.DEPLOYS]
+    index = 2 if fleet.externally_managed else 0
+    kept[index] = replace(kept[index], build=BuildUse.REQUIRES)
+    return kept
 
 
 def require_build(fleet: Fleet, control: Control) -> None:
     """Raise `TaskError` unless the hosts have and run the inventory's binary and configuration."""
-    control.acquire_lock()  # no other controller can deploy after the comparison
     if not (differences := control.cluster.builds.differences()):
         return
     control.cluster.settings.compare()  # its warnings name the settings that differ
     if fleet.externally_managed:
-        hint = "install the inventory's binary on the hosts, and restart the nodes"
+        hint = "restart the nodes on that build with `raftfleet down` and `raftfleet up`"
+        if not any(wipe_obstacle(fleet.system, node) for node in fleet.nodes):
+            hint += ", or add `--clean`, which also DELETES THE NODES' DATA"
+        if any(named_binary(fleet.system, node, is_external=True) for node in fleet.nodes):
+            hint = f"install the inventory's binary on the hosts, and {hint}"
     elif _can_deploy(fleet):
         hint = (
             "add `--clean`, which deploys that build and DELETES THE NODES' DATA. To keep the data, "
@@ -40,7 +47,10 @@ def require_build(fleet: Fleet, control: Control) -> None:
     else:
         names = "` or `".join(build_variables(fleet.system.name).values())
         hint = f"set `{names}` to the build that you want to check"
-    heading = "`build-check` did not start, because the hosts do not have the inventory's build:"
+    problem = "the hosts do not have the inventory's build"
+    if fleet.externally_managed:
+        problem = "the nodes do not run the current build"
+    heading = f"`build-check` did not start, because {problem}:"
     raise TaskError("\n  ".join([heading, *differences]), hint=hint)
 
 

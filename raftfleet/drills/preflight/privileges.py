@@ -12,10 +12,10 @@ from raftfleet.util.threads import parallel_map
 lazy from raftfleet.cluster import (
     Control,
     MissingPrivilege,
-    external_supervisor,
     missing_privileges,
 )
 lazy from raftfleet.cluster.inspection.watchdogs import Watchdog
+lazy from raftfleet.cluster.process.own_data import wipe_obstacle
 lazy from raftfleet.faults import injected_by
 lazy from raftfleet.playbook import Playbook
 lazy from raftfleet.systems import Node
@@ -47,8 +47,8 @@ def privileges_missing_for(
     The check changes nothing on the hosts. Unreachable hosts are skipped, because running the playbook
     reports them anyway.
     """
-    if any(map(_wipes_nodes, playbooks)):
-        return _refuse_wipe(control)
+    if any(map(_wipes_nodes, playbooks)) and (refused := _refuse_wipe(control)):
+        return refused
     uses = {"ask", "see", "read"}
     for playbook in playbooks:
         needed = set().union(*(_USES.get(name, ()) for name in playbook.modules))
@@ -160,18 +160,10 @@ def _wipes_nodes(playbook: Playbook) -> bool:
 
 
 def _refuse_wipe(control: Control) -> list[MissingPrivilege]:
-    """Return an error for each externally managed node, because its data must never be wiped.
+    """Return an error for each externally managed node whose data must never be wiped.
 
     This is checked in advance, because `raft_wipe` would refuse only after the nodes were stopped.
     """
-    supervisors = [(node, external_supervisor(control.system, node, "")) for node in control.nodes]
-    return [
-        MissingPrivilege(
-            node.name,
-            "wipe",
-            f"{node.name} is externally managed ({supervisor}), so its data is never emptied",
-            "omit --clean to run the drill with the existing data",
-        )
-        for node, supervisor in supervisors
-        if supervisor is not None
-    ]
+    hint = "omit --clean to run the drill with the existing data"
+    obstacles = {node.name: wipe_obstacle(control.system, node) for node in control.nodes}
+    return [MissingPrivilege(name, "wipe", why, hint) for name, why in obstacles.items() if why]

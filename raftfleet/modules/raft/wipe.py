@@ -5,6 +5,7 @@ from typing import Any
 
 from raftfleet.cluster import select
 from raftfleet.cluster.consent import Disruption
+from raftfleet.cluster.process.own_data import wipe_obstacle
 from raftfleet.domain.risks import WIPE_DATA
 from raftfleet.domain.values import MemberState
 from raftfleet.errors import TaskError
@@ -19,7 +20,8 @@ class RaftWipe(RaftModule):
     """Delete the data of stopped nodes. Only directories that raftfleet created are emptied.
 
     The module refuses to wipe a running node, or a member that could not rejoin without its data.
-    After all nodes are wiped, the next start creates a new cluster.
+    After all nodes are wiped, the next start creates a new cluster. Nodes of etcd and RobustMQ that
+    were started by hand can be wiped too, but only all together. Only the product's own files are deleted.
 
     Arguments:
         node: The nodes to wipe (required).
@@ -33,9 +35,12 @@ class RaftWipe(RaftModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Delete the data of the selected nodes, which must be stopped."""
-        control = self.control_for_deployment(context)
+        control = self.checked_control(context)
         view = control.look()
         wanted = self.within_limit(select(view, arguments["node"]))
+        obstacles = (wipe_obstacle(control.system, node) for node in control.nodes)
+        if len(wanted) < len(control.nodes) or any(obstacles):
+            self.control_for_deployment(context)
         # Check mode assumes that the nodes are stopped. The membership is unknown without a quorum.
         if not context.check_mode or len({*view.up} - {*wanted}) >= view.quorum:
             self._check_members(wanted)

@@ -31,3 +31,7 @@ manual_start:
   public: initial-cluster-token|auth-token(-ttl)?|ETCD_(INITIAL_CLUSTER_TOKEN|AUTH_TOKEN(_TTL)?)
   needs_parent: true   # 3.4 would log to journald in place of its output file
   environment: [ETCD_.*, proxy]
+clean_start:
+  data: [member]
+  other_data: ["0*-0*.wal"]
+  obstacle: (?im)^[^#\n]*(initial[-_]cluster[-_]state\W+existing)

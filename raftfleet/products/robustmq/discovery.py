@@ -27,8 +27,8 @@ class Discovery:
     programs: tuple[str, ...] = ("broker-server",)
 
     def config_files(self, process: RunningProcess) -> Sequence[str]:
-        """Return the path of the node's server.toml."""
-        return [_path(process.arguments)]
+        """Return the path of the node's server.toml, unless its command line is unknown."""
+        return [_path(process.arguments)] if process.arguments else []
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
         """Return inventory variables for the node's id, address and non-default settings.
@@ -50,7 +50,7 @@ class Discovery:
             "raft_address": server_toml.get("broker_ip"),
             f"{PREFIX}cluster_name": server_toml.get("cluster_name"),
             f"{PREFIX}era": process.environment.get(PRESET),
-            f"{PREFIX}config": _config(server_toml, _home(path, process.environment)),
+            f"{PREFIX}config": _config(server_toml, _home(path, process)),
         }
         return {name: value for name, value in known.items() if value}
 
@@ -62,11 +62,11 @@ def _path(arguments: Sequence[str]) -> str:
     return next(paths, str(SERVER))
 
 
-def _home(path: str, environment: Mapping[str, str]) -> PurePosixPath:
+def _home(path: str, process: RunningProcess) -> PurePosixPath:
     """Return the node's working directory, against which its relative paths are resolved."""
     file = PurePosixPath(path)
     guess = file.parents[1] if file.is_absolute() and file.parent.name == "config" else "/"
-    return PurePosixPath(environment.get("PWD", guess))
+    return PurePosixPath(process.folder or process.environment.get("PWD", guess))
 
 
 def _config(server_toml: Mapping[str, Any], home: PurePosixPath) -> dict[str, Any]:

@@ -29,3 +29,7 @@ demo:
   disk_mb: 1500
 manual_start:
   environment: [(ROBUST|RAFTFLEET|AWS_|TOKIO_).*, proxy]
+clean_start:
+  data: [_rocksdb, _snapshot]
+  other_data: ["*/[0-9]*.msg"]
+  obstacle: (ROBUST_MQ_SERVER_\w*DATA_PATH)

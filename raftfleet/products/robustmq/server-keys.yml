@@ -1,6 +1,6 @@
 # All keys of RobustMQ's server.toml, by dotted name (version 0.4.11, August 2026).
 #
-# The broker silently ignores unknown keys, so raftfleet validates names and types against this file.
+# The broker silently ignores unknown keys, so raftfleet warns about a key that is not in this file, and validates the others.
 #
 #   kind     text, texts, bool, u16, u32, u64, float, port, directory, directories or file.
 #   default  The broker's own default.

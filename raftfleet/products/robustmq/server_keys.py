@@ -1,19 +1,20 @@
 """The schema of RobustMQ's server.toml, and validation of values against it.
 
-The broker ignores unknown keys, so without validation a misspelt key would silently keep its
+The broker ignores unknown keys, so without raftfleet's warning a misspelt key would silently keep its
 default.
 """
 
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from typing import cast
 
 import msgspec
 
 from raftfleet.errors import UsageError
 from raftfleet.inventory.yaml_loader import load_yaml, plain
 
-__all__ = ["Key", "Value", "checked", "server_keys", "server_keys_data"]
+__all__ = ["UNKNOWN", "Key", "Value", "checked", "server_keys", "server_keys_data"]
 
 
 @cache
@@ -36,6 +37,8 @@ _MAXIMUM = {"port": 0xFFFF, "u16": 0xFFFF, "u32": 0xFFFF_FFFF, "u64": 2**63 - 1}
 _TEXTS = ("text", "directory", "file")
 _LISTS = ("texts", "directories")
 _REINSTALL = "this file is part of raftfleet; reinstall the package"
+UNKNOWN = "unknown"
+"""The kind of a key that is not in the schema."""
 _KINDS = (*_MAXIMUM, *_TEXTS, *_LISTS, "bool", "float")
 
 
@@ -97,6 +100,8 @@ def checked(key: Key, value: object) -> Value:
 
 
 def _checked(key: Key, value: object) -> Value:
+    if key.kind == UNKNOWN:
+        return cast("Value", _any(value))
     if key.kind == "bool":
         return _bool(value)
     if key.kind == "float":
@@ -106,6 +111,16 @@ def _checked(key: Key, value: object) -> Value:
     if key.kind in _TEXTS:
         return _text(key, value)
     return _integer(key, value)
+
+
+def _any(value: object) -> object:
+    if isinstance(value, dict):
+        return {str(name): _any(inner) for name, inner in value.items()}
+    if isinstance(value, list | tuple):
+        return [*map(_any, value)]
+    if not isinstance(value, str | int | float):
+        raise _InvalidValueError("a value that TOML can represent")
+    return value
 
 
 def _bool(value: object) -> bool:

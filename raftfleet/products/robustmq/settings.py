@@ -11,10 +11,11 @@ from pathlib import PurePosixPath
 from raftfleet.domain.values import Port
 from raftfleet.errors import Mark, nearest_hint
 from raftfleet.systems.setting_errors import mark_at, setting_error
+from raftfleet.util.messages import warn_once
 from raftfleet.util.record import Record
 lazy from raftfleet.systems.protocol import Node
 
-from .server_keys import Key, Value, checked, server_keys
+from .server_keys import UNKNOWN, Key, Value, checked, server_keys
 from .variables import PREFIX, Variables, read_variables
 
 __all__ = ["REPLICAS", "Settings", "endpoint", "settings_of"]
@@ -75,7 +76,7 @@ class Settings(Record, frozen=True):
 
 
 def settings_of(node: Node, nodes: Sequence[Node] = ()) -> Settings:
-    """Return a node's server.toml settings. Raises `UsageError` for an invalid key or value.
+    """Return a node's server.toml settings. Raises `UsageError` for an invalid value.
 
     Pass all nodes of the cluster as ``nodes`` to include the peer list (`meta_addrs`), and to
     limit a topic's replicas to the number of nodes that can store one.
@@ -97,7 +98,7 @@ def settings_of(node: Node, nodes: Sequence[Node] = ()) -> Settings:
     if nodes:
         values["meta_addrs"] = _meta_addrs(nodes)
     ordered = {name: values[name] for name in server_keys() if name in values}
-    return Settings(node, variables, ordered)
+    return Settings(node, variables, ordered | values)
 
 
 def endpoint(node: Node) -> str:
@@ -121,7 +122,7 @@ def _flat(
 ) -> Iterator[tuple[Key, object, Mark | None]]:
     """Yield the dotted key, value and source location of each setting in `robustmq_config`.
 
-    Raises `UsageError` for a key that server.toml does not have.
+    An unknown key causes a warning, because a newer broker can have it.
     """
     known = server_keys()
     for word, value in overlay.items():
@@ -135,12 +136,15 @@ def _flat(
                     mark_at(overlay, word, of_value=True),
                 )
             yield from _flat(node, value, f"{name}.")
+        elif "." in str(word):
+            problem = f"{node}: {_OVERLAY}: {name} is not a known key of server.toml"
+            raise setting_error(problem, mark_at(overlay, word), "write each section as a mapping")
         else:
-            raise setting_error(
-                f"{node}: {_OVERLAY}: {name} is not a key of server.toml",
-                mark_at(overlay, word),
-                _hint(str(word), prefix),
+            text = (
+                f"{_OVERLAY}: {name} is not a known key of server.toml, and is passed on unchecked"
             )
+            warn_once("; ".join(filter(None, [text, _hint(str(word), prefix)])))
+            yield Key(name, UNKNOWN), value, mark_at(overlay, word, of_value=True)
 
 
 def _hint(word: str, prefix: str) -> str:
@@ -152,7 +156,7 @@ def _hint(word: str, prefix: str) -> str:
     hint = nearest_hint(word, sorted(siblings), "")
     if hint:
         return hint.replace("did you mean ", f"did you mean {prefix}")
-    return nearest_hint(f"{prefix}{word}", known, f"known here: {', '.join(sorted(siblings))}")
+    return nearest_hint(f"{prefix}{word}", known, "")
 
 
 def _accepted(node: str, key: Key, value: object, mark: Mark | None) -> Value:

@@ -50,7 +50,8 @@ robustmq_cluster_name: robustmq-cluster
 # Existing topics keep their replicas. The broker cannot create a topic while fewer nodes are up, so on three nodes, 3 stops
 # MQTT clients from using new topics while one node is down. runtime.default_topic_replica_num in robustmq_config takes precedence.
 robustmq_topic_replicas: 2
-# Overrides for server.toml, with its sections and keys (raftfleet/products/robustmq/server-keys.yml lists them all):
+# Overrides for server.toml, with its sections and keys (raftfleet/products/robustmq/server-keys.yml lists them).
+# Any other key is passed on with a warning:
 #   robustmq_config:
 #     http_port: 8080
 #     mqtt_runtime: {server: {tcp_port: 2883}}
