@@ -436,5 +436,7 @@ def test_derived_commands_are_shown_briefly_and_their_program_is_checked() -> No
 
 def test_the_commands_of_earlier_releases_are_recognised() -> None:
     start = "cd /opt || exit; umask 0022; setpriv --reuid=5 --regid=6 --init-groups env -i PATH=/bin nohup /opt/db -c x >>/opt/out 2>&1 &"
-    assert ManualStart.parse(start) == ManualStart(("/opt/db", "-c", "x"), "5", "/opt")
+    assert ManualStart.parse(start) == ManualStart(
+        ("/opt/db", "-c", "x"), "5", "/opt", {"PATH": "/bin"}
+    )
     assert ManualStart.parse("supervisorctl start db") is None

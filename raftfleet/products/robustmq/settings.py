@@ -140,10 +140,9 @@ def _flat(
             problem = f"{node}: {_OVERLAY}: {name} is not a known key of server.toml"
             raise setting_error(problem, mark_at(overlay, word), "write each section as a mapping")
         else:
-            text = (
-                f"{_OVERLAY}: {name} is not a known key of server.toml, and is passed on unchecked"
-            )
-            warn_once("; ".join(filter(None, [text, _hint(str(word), prefix)])))
+            mark, hint = mark_at(overlay, word), _hint(str(word), prefix)
+            text = f"{mark or _OVERLAY}: {name} is not a known key of server.toml, so a deployment passes it on unchecked"
+            warn_once(f"{text}; {hint}" if hint else text)
             yield Key(name, UNKNOWN), value, mark_at(overlay, word, of_value=True)
 
 

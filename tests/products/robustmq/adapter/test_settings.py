@@ -1,13 +1,16 @@
 """Merging and validating `robustmq_config`, and the resulting ports and paths."""
 
 import re
+import tomllib
 from typing import Any
 
 import pytest
 
-from raftfleet.errors import Mark, SourceError, UsageError
+from raftfleet.errors import Mark, UsageError
 from raftfleet.inventory.marked import MarkedDict
+from raftfleet.products.robustmq.config_files import SERVER, files_of
 from raftfleet.products.robustmq.settings import REPLICAS, settings_of
+from raftfleet.util.messages import warn_once
 lazy from tests.products.robustmq.adapter.conftest import MakeNode
 
 
@@ -33,24 +36,39 @@ def settings_error(make_node: MakeNode, overlay: dict[str, object], **variables:
             "tcp_port",
             "mean storage_runtime.tcp_port or mqtt_runtime.server.tcp_port or kafka_runtime.tcp_port?",
         ),
-        ({"admin": {"zzzz": 1}}, "admin.zzzz", "known here: jwt_secret, password, token_ttl_hours"),
     ],
 )
-def test_an_unknown_key_is_refused_with_the_nearest(
-    make_node: MakeNode, overlay: dict[str, object], key: str, hint: str
+def test_an_unknown_key_gets_a_warning_with_the_nearest(
+    make_node: MakeNode, capsys, overlay: dict[str, object], key: str, hint: str
 ) -> None:
-    error = settings_error(make_node, overlay)
-    assert error.message == f"n1: robustmq_config: {key} is not a key of server.toml"
-    assert hint in (error.hint or "")
+    warn_once.cache_clear()
+    for _ in range(2):
+        assert key in settings_of(make_node(robustmq_config=overlay)).values
+    (warning,) = capsys.readouterr().err.splitlines()
+    assert f"robustmq_config: {key} is not a known key of server.toml" in warning
+    assert hint in warning
 
 
-def test_the_place_of_an_unknown_key_is_shown(make_node: MakeNode) -> None:
+def test_unknown_keys_reach_the_file(make_node: MakeNode) -> None:
+    new = {"advertiser": [{"tenant": "blue", "tcp_port": 9094}], "more": {"on": True}}
+    settings = settings_of(make_node(robustmq_config={"kafka_runtime": new, "top": 1.5}))
+    written = tomllib.loads(files_of(settings, "1")[SERVER])
+    assert written["kafka_runtime"] == {"tcp_port": 9092, **new}
+    assert written["top"] == 1.5
+
+
+@pytest.mark.parametrize("overlay", [{"new": None}, {"new": [{"a": None}]}, {"http_port.x": 1}])
+def test_an_unknown_key_that_cannot_be_written_is_refused(
+    make_node: MakeNode, overlay: dict[str, object]
+) -> None:
+    assert settings_error(make_node, overlay)
+
+
+def test_the_place_of_an_unknown_key_is_shown(make_node: MakeNode, capsys) -> None:
     text = "robustmq_config:\n  grpc_prot: 1\n"
     marks = {"grpc_prot": Mark("hosts.yml", 2, 3, text)}
-    error = settings_error(make_node, MarkedDict({"grpc_prot": 1}, keys=marks))
-    assert isinstance(error, SourceError)
-    assert "hosts.yml:2:3" in str(error)
-    assert "    2 |   grpc_prot: 1\n      |   ^" in str(error)
+    settings_of(make_node(robustmq_config=MarkedDict({"grpc_prot": 1}, keys=marks)))
+    assert "hosts.yml:2:3: grpc_prot is not" in capsys.readouterr().err
 
 
 def test_a_value_of_the_wrong_kind_is_refused_at_its_place(make_node: MakeNode) -> None:
