@@ -48,7 +48,7 @@ SUPERVISION: Final = {
     "raft_static_pod": ("", "The path of the manifest, if the node is a static pod of Kubernetes."),
     "raft_commands": ("", "The commands that control a node under any other supervisor: `{start: COMMAND, stop: COMMAND, pid: COMMAND}`. See docs/guides/supervisors.md."),
     "raft_process": ("all of the node's processes", "For a unit with several processes: the name of the main process, to inject faults only into that process."),
-    "raft_output_file": ("detected", "The node's log file. It is not needed if the node logs to systemd's journal or to a container's log."),
+    "raft_output_file": ("detected", "The file that receives the node's stderr. It is read as its log, or searched for panics if the node has another log. It is not needed if the node logs to systemd's journal or to a container's log."),
     "raft_service_manager": ("", "`systemd` makes `raftfleet up` deploy the nodes as systemd units. By default, raftfleet supervises the nodes that it deploys."),
 }
 """Starting and stopping nodes"""

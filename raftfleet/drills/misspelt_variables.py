@@ -19,7 +19,6 @@ from typing import Any, Final
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
 from raftfleet.products import products_with
-from raftfleet.project.extra_vars import is_typed
 from raftfleet.shipped import shipped
 from raftfleet.systems.unread_config import ASSUME_DEFAULTS
 lazy from raftfleet.playbook import Playbook
@@ -107,7 +106,8 @@ def refuse_misspelt(
     misspelt = {
         name: close
         for name in unknown
-        if (close := nearest(name, [*known, *elsewhere])) or (strict and is_typed(name))
+        if (close := nearest(name, [*known, *elsewhere]))
+        or (strict and getattr(mark_of(name), "file", "-e") == "-e")
     }
     if not misspelt:
         return

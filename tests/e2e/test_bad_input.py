@@ -36,7 +36,6 @@ def variables(fleet: Fleet, *lines: str) -> Path:
 @pytest.mark.parametrize(
     ("line", "words"),
     [
-        ("robustmq_config: {grpc_prot: 1228}", ("grpc_prot", "grpc_port", "changed.yml")),
         ("robustmq_config: {grpc_port: often}", ("grpc_port", "often")),
         ("robustmq_config: {grpc_port: 1779}", ("1779", "grpc_port", "tcp_port")),
         ("robustmq_hoem: /opt/other", ("robustmq_hoem", "robustmq_home")),

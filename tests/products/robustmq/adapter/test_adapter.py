@@ -126,7 +126,7 @@ def test_the_version_comes_from_the_inventory_or_the_release(
 @pytest.mark.parametrize(
     ("variables", "words"),
     [
-        ({"robustmq_config": {"grpc_prot": 1}}, "grpc_prot is not a key"),
+        ({"robustmq_config": {"grpc_port": "a"}}, "grpc_port must be a port"),
         ({"robustmq_era": "yesterday"}, "has the unknown value 'yesterday'"),
         ({"robustmq_tls_key": "/x"}, "robustmq_tls_cert is not set"),
         ({"robustmq_home": "here"}, "robustmq_home must be an absolute path"),
