@@ -1,13 +1,17 @@
 """`build-check` refuses hosts that have another build, unless it can deploy the inventory's."""
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from raftfleet.cli import run
 from raftfleet.cluster import Control
 from raftfleet.cluster.inspection.builds import Builds
+from raftfleet.drills.preflight.build import steps_for_build
 from raftfleet.errors import ExitCode
+from raftfleet.project.shipped_drills import BuildUse, steps_of
+from raftfleet.systems import system_named
 
 INVENTORY = "raft: {vars: {raft_system: robustmq}, hosts: {n1: {ansible_connection: local, raft_node_id: 1, raft_address: 127.0.0.1}}}"
 CHECK = ["drill", "build-check", "-i", "hosts.yml"]
@@ -42,3 +46,13 @@ def test_the_refusal_precedes_every_playbook(
 ) -> None:
     assert run([*CHECK, *arguments.split()]) == code
     assert hint in "".join(capsys.readouterr())
+
+
+def test_hand_started_nodes_are_compared_after_their_clean_start() -> None:
+    fleet = SimpleNamespace(externally_managed=True, nodes=(), system=system_named("robustmq"))
+    steps = steps_for_build(fleet, steps_of(["build-check"], None, clean=True))  # type: ignore[arg-type]
+    assert [(step.path.stem, step.build) for step in steps[:3]] == [
+        ("clean", None),
+        ("start", None),
+        ("b-rejoin", BuildUse.REQUIRES),
+    ]
