@@ -95,7 +95,8 @@ class ClusterMonitor:
             holder=Holder.ourselves("serve", clock.wall()),
         )
         self._log = cluster_logger(self.cluster.display_name)
-        self.recorder.subscribe(ClusterLog(self.recorder, self._log))
+        self._event_log = ClusterLog(self.recorder, self._log)
+        self.recorder.subscribe(self._event_log)
         self._hosts_checked = False
         self._stack = ExitStack()
         self._thread = Background("hosts", clock)
@@ -209,6 +210,7 @@ class ClusterMonitor:
 
     def __exit__(self, *_: object) -> None:
         self._thread.cancel()
+        self.recorder.unsubscribe(self._event_log)  # an aborted poll is not the node's failure
         for transport in self._transports.values():
             transport.close()  # aborts running commands
         # A thread's error was logged when it occurred, and has already failed the health check.
@@ -238,7 +240,7 @@ class ClusterMonitor:
     def _note_trouble(self, name: str, reason: str, error: RaftfleetError) -> None:
         previous = self.host_errors.get(name)
         self.host_errors[name] = (reason, error.message)
-        if previous is None or previous[0] != reason:
+        if (previous is None or previous[0] != reason) and not self._thread.stopping:
             hint = {"hint": error.hint} if error.hint else {}
             self._log.warning(
                 "host check failed",

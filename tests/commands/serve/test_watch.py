@@ -17,6 +17,7 @@ from raftfleet.commands.serve.watch import KEPT, ClusterMonitor
 from raftfleet.domain.cluster.cluster_state import ProcessState
 from raftfleet.errors import AuthenticationError, LockLostError, UnreachableError
 from raftfleet.journal import Recorder
+from raftfleet.journal import events as ev
 from raftfleet.journal.events import StatusMissed
 from raftfleet.testing.system import FakeSystem
 from raftfleet.transport import Command, LocalOptions, Transport, make_transport
@@ -118,6 +119,16 @@ def test_a_host_check_waits_for_a_concurrent_check_of_the_same_node(
         check = pool.submit(watch._check_host, "n3")
         assert not wait([check], timeout=0.2).done
     assert "n3" in watch.host_errors
+
+
+def test_requests_that_the_end_of_monitoring_aborts_are_not_logged(
+    watch: ClusterMonitor, gates: dict[str, Gate], lines: io.StringIO
+) -> None:
+    watch.__exit__()
+    gates["n3"].shut = UnreachableError("the connection was closed by raftfleet")
+    watch._check_host("n3")
+    watch.recorder.record(ev.StatusMissed(node="n3", since=0.0, reason="closed by raftfleet"))
+    assert "level=warn" not in lines.getvalue()
 
 
 def test_a_node_that_dies_and_comes_back(
