@@ -90,7 +90,7 @@ def figures(attempt: AttemptResult | None) -> list[str]:
 def headline(result: Result) -> str:
     """Summarise a validation in one line, without its verdict."""
     count = len(result.clusters)
-    text = f"{count} cluster{'s' * (count != 1)}: {tally(result.clusters) or 'no drills'}"
+    text = f"drills on {count} cluster{'s' * (count != 1)}: {tally(result.clusters) or 'none'}"
     if result.running:
         text = f"the validation is STILL IN PROGRESS. {text}"
     if result.already_complete:
@@ -147,6 +147,14 @@ def objective_text(objective: Objective) -> str:
     where = " on the nodes" * (objective.only_on_nodes and objective.status == "met")
     worst += " (not counting the time without a quorum)" * objective.excludes_time
     return f"{text}: {objective.status}{where}, {worst} in {listed_name(objective.drill)}"
+
+
+def shared_caveats(cluster: ClusterResult) -> list[tuple[str, str]]:
+    """Return the `remarks` that apply to all of several drills, such as an untested client."""
+    caveats = [drill.final.caveats for drill in cluster.drills if drill.final]
+    if len(caveats) < 2:
+        return []
+    return [caveat for caveat in caveats[0] if all(caveat in others for others in caveats)]
 
 
 def remarks(drill: DrillResult) -> Iterator[tuple[str, str]]:

@@ -61,8 +61,8 @@ def _run(row: RunRow) -> _Run:
         stamp = folder.stat().st_mtime
     drills = named[2] if named else folder.name
     parent = f"{row.validation}/" if row.validation else ""
-    drills = drills.removeprefix(f"{row.cluster}-") if row.validation else drills
-    ids = re.sub(rf"^({re.escape(row.cluster)}[-.])+|-series$", "", drills)
+    drills = re.sub(rf"^({re.escape(row.cluster)}[-.])+", "", drills)
+    ids = drills.removesuffix("-series")
     drills = drills.replace(ids, listed_name(ids))
     return _Run(
         name=folder.name,

@@ -26,7 +26,11 @@ __all__ = ["run_page"]
 
 _LEGEND: Final = (
     ("follower", "follower"),
-    ("candidate", "candidate, or starting"),
+    ("candidate", "candidate"),
+    ("peer", "accepts writes"),
+    ("waiting", "does not accept writes"),
+    ("starting", "starting"),
+    ("stopping", "shutting down"),
     ("down", "down"),
     ("away", "paused or partitioned"),
     ("silent", "no status response"),
@@ -34,11 +38,12 @@ _LEGEND: Final = (
     ("expected", "expected range of the election"),
     ("write ok", "writes acknowledged"),
     ("write late", "acknowledged slowly"),
-    ("write refused", "refused"),
-    ("write unknown", "outcome unknown"),
+    ("write lost", "acknowledged, but lost"),
+    ("write refused", "writes refused"),
+    ("write unknown", "writes with unknown outcome"),
+    ("write skipped", "writes not sent"),
     ("outage", "outage of that lane's clients"),
 )
-_IF_DRAWN: Final = (("write skipped", "writes not sent"),)
 
 
 def run_page(judgement: Judgement, journal: Journal) -> str:
@@ -48,7 +53,7 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
     kinds = {mark.kind for lane in drawn.lanes for mark in lane.marks}
     rows = failover_rows(judgement)
     reports = feature_reports()
-    optional = [*_IF_DRAWN, *(entry for report in reports for entry in report.legend)]
+    legend = [*_LEGEND, *(entry for report in reports for entry in report.legend)]
     leaders = [
         (leader_kind(position), f"{node} is leader") for position, node in enumerate(summary.nodes)
     ]
@@ -78,7 +83,7 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         claim_cells=_claim_cells,
         timeline=drawn,
         moment=moment,
-        legend=[*leaders, *_LEGEND, *(entry for entry in optional if entry[0] in kinds)],
+        legend=[*leaders, *(entry for entry in legend if entry[0] in kinds)],
         sections=[(report.section_before, report.section(judgement, moment)) for report in reports],
         failovers=rows,
         dynamic_failovers=describe_dynamic(row.failover for row in rows),
@@ -106,7 +111,8 @@ def _claim_cells(claim: Claim) -> tuple[str, str, str]:
 
 def _command(argv: Sequence[str]) -> str:
     """Return the command line that repeats a run, or "" if the journal did not record it."""
-    return " ".join(shell_words([PurePath(argv[0]).name, *argv[1:]])) if argv else ""
+    names = [PurePath(path.removesuffix("/__main__.py")).name for path in argv[:1]]
+    return " ".join(shell_words([*names, *argv[1:]]))
 
 
 def _logs(journal: Journal) -> dict[str, list[str]]:

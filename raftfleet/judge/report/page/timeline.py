@@ -1,7 +1,7 @@
 """Build the data for the HTML report's timeline from a run's journal and check results."""
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 import msgspec
@@ -61,7 +61,7 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
     over = Interval(ended, math.inf)
     described = journal.of(ev.ClusterDescribed)
     nodes = [node.name for node in described[-1].nodes] if described else []
-    roles, writes = _traffic(journal, nodes)
+    roles, writes = _traffic(judgement, journal, nodes)
     lanes = [
         *_lanes(judgement, journal, nodes, roles, writes, over),
         *(lane for report in feature_reports() for lane in report.lanes(judgement, journal)),
@@ -83,15 +83,21 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
     )
 
 
-def _traffic(journal: Journal, nodes: list[str]) -> tuple[Roles, WriteRuns]:
+def _traffic(judgement: Judgement, journal: Journal, nodes: list[str]) -> tuple[Roles, WriteRuns]:
     """Collect the nodes' roles and the client writes in one pass, because journals can be large."""
     roles, writes = Roles(nodes), WriteRuns()
+    lost = {
+        (write.key, write.value)
+        for drill in judgement.drills
+        for several in (drill.stores.gone, *(loss.writes for loss in drill.stores.failovers))
+        for write in several
+    }
     for event in journal.events:
         match event:
             case ev.StatusSeen():
                 roles.saw(event)
             case ev.WriteEnded():
-                writes.add(event.via, event)
+                writes.add(event.via, event, is_lost=(event.key, event.value) in lost)
             case ev.StatusMissed():
                 roles.missed(event)
             case ev.WriteSkipped():
@@ -111,16 +117,19 @@ def _lanes(
     states = NodeStates(journal)
     yield Lane("Run", "drill", [_drill(drill) for drill in judgement.drills])
     yield Lane("Run", "faults", states.faults(over), steps=True)
-    failovers: dict[str, list[Mark]] = {}
+    failovers: dict[str, list[tuple[Failover, float]]] = {}
     for drill in judgement.drills:
         for failover in drill.failovers:
-            failovers.setdefault(failover.group, []).extend(_failover(failover, drill.end))
+            failovers.setdefault(failover.group, []).append((failover, drill.end))
     main = main_groups(journal, roles.groups)
     dynamic = [group for group in roles.groups if group not in main]
     folded = folded_groups(judgement, dynamic)
 
     def leaders(group: str) -> Lane:
-        marks = [*roles.of_group(group, over), *failovers.get(group, ())]
+        marks = [*roles.of_group(group, over)]
+        starts = [mark.start for mark in marks if mark.end]
+        for failover, drill_end in failovers.get(group, ()):
+            marks += _failover(failover, starts, drill_end)
         return Lane("Leaders", group, marks, group=group, steps=True, folded=group in folded)
 
     yield from map(leaders, main)
@@ -167,11 +176,11 @@ def _drill(drill: DrillJudgement) -> Mark:
     )
 
 
-def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
+def _failover(failover: Failover, starts: Sequence[Interval], drill_end: float) -> Iterator[Mark]:
     """Yield two timeline bars for a failover: the time without a leader, and the expected range.
 
     The second bar shows when the election timeouts predict a new leader. It is omitted if there is
-    no prediction.
+    no prediction. ``starts`` has the times at which a node became leader of the Raft group.
     """
     cause = f"{failover.cause} of {failover.victim}"
     if failover.outcome is Outcome.ELECTED and failover.elected is not None:
@@ -189,14 +198,12 @@ def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
     else:
         outcome = "not observed" if failover.unobserved else str(failover.outcome)
         text = f"{failover.group} after the {cause}: {outcome}"
-        yield Mark(
-            "leaderless",
-            failover.counted_from,
-            Interval(drill_end, math.inf),
-            text,
-            outcome,
-            group=failover.group,
-        )
+        # Without a successor, the old leader can still return and resume its role.
+        seconds = failover.elected.lo if failover.elected else failover.leaderless
+        back = failover.counted_from.hi + seconds
+        end = Interval(back, back) if failover.leaderless else Interval(drill_end, math.inf)
+        end = next((start for start in starts if back <= start.hi <= drill_end), end)
+        yield Mark("leaderless", failover.counted_from, end, text, outcome, group=failover.group)
     if failover.predicted is not None and math.isfinite(failover.predicted.hi):
         lo, hi = failover.predicted.lo, failover.predicted.hi
         start = Interval(failover.counted_from.lo + lo, failover.counted_from.hi + lo)

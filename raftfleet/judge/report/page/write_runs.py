@@ -23,6 +23,7 @@ _LATE: Final = 1.0
 _WORDS: Final = {
     "ok": "acknowledged",
     "late": "acknowledged slowly",
+    "lost": "acknowledged, but lost",
     "refused": "refused",
     "unknown": "with unknown outcome",
     "skipped": "not sent",
@@ -67,11 +68,11 @@ class WriteRuns(Record):
 
     _writes: dict[str, list[Attempt]] = field(default_factory=dict)
 
-    def add(self, via: str, event: _Write) -> None:
+    def add(self, via: str, event: _Write, *, is_lost: bool = False) -> None:
         """Record a completed write that was sent to the node or endpoint ``via``."""
         late = event.outcome == "ok" and event.t - event.sent > _LATE
-        write = Attempt(event.sent, event.t, "late" if late else event.outcome, event.reason)
-        self._writes.setdefault(via, []).append(write)
+        outcome = "lost" if is_lost else "late" if late else event.outcome
+        self._writes.setdefault(via, []).append(Attempt(event.sent, event.t, outcome, event.reason))
 
     def skipped(self, via: str, event: SkippedWrites, reason: str) -> None:
         """Record scheduled writes that could not be sent to the node or endpoint ``via``."""

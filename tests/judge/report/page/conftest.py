@@ -10,6 +10,10 @@ from .browser import CHROMIUM, offline_browser
 
 Open = Callable[..., Page]
 
+_UNEVEN_TABLES = """[...document.querySelectorAll("table:not(:has([rowspan], [colspan]))")]
+    .filter((table) => new Set([...table.rows].map((row) => row.cells.length)).size > 1)
+    .map((table) => table.rows[0].innerText)"""
+
 
 # Its event loop runs in this thread until it ends: the next file's `asyncio.run` would be refused.
 @pytest.fixture(scope="module")
@@ -40,6 +44,7 @@ def open_page(browser: Browser, tmp_path: Path) -> Iterator[Open]:
         page.evaluate(
             "new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))"
         )
+        assert page.evaluate(_UNEVEN_TABLES) == []
         return page
 
     yield open_

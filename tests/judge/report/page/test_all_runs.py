@@ -26,7 +26,7 @@ def test_every_run_has_a_mark_a_row_and_a_link(tmp_path: Path, open_page: Open) 
     page = open_page(all_runs_page(tmp_path))
     marks, rows = page.locator("#history a"), page.locator("tbody tr:visible")
     assert (marks.count(), rows.count()) == (3, 3)
-    assert rows.first.inner_text().split("\t")[:2] == ["2026-12-01 12:00", "stop-node"]
+    assert rows.first.inner_text().split("\t")[:3] == ["2026-12-01 12:00", "", "stop-node"]
     page.get_by_label("Drill").select_option("crash")
     assert (marks.count(), rows.count()) == (2, 2)
     assert marks.last.get_attribute("href") == "20261001T120000Z-crash-0001/report.html"
@@ -35,7 +35,7 @@ def test_every_run_has_a_mark_a_row_and_a_link(tmp_path: Path, open_page: Open) 
 
 def test_the_runs_are_filtered_by_cluster_and_drill(tmp_path: Path, open_page: Open) -> None:
     kept(tmp_path, "20261001T120000Z-crash-0001", "pass", 2.0, "east")
-    kept(tmp_path, "20261101T120000Z-crash-0002", "pass", 2.0, "west")
+    kept(tmp_path, "20261101T120000Z-west-crash-0002", "pass", 2.0, "west")
     kept(tmp_path, "20261201T120000Z-a-remove-0003", "pass", 2.5, "west")
     page = open_page(all_runs_page(tmp_path))
     marks, rows = page.locator("#history a"), page.locator("tbody tr:visible")
@@ -43,7 +43,7 @@ def test_the_runs_are_filtered_by_cluster_and_drill(tmp_path: Path, open_page: O
     assert (marks.count(), rows.count()) == (2, 2)
     page.get_by_label("Drill").select_option("crash")
     assert (marks.count(), rows.count()) == (1, 1)
-    assert marks.get_attribute("href") == "20261101T120000Z-crash-0002/report.html"
+    assert marks.get_attribute("href") == "20261101T120000Z-west-crash-0002/report.html"
 
 
 def test_a_folder_without_runs_has_a_page_too(tmp_path: Path, open_page: Open) -> None:

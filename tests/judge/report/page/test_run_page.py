@@ -8,13 +8,16 @@ lazy from playwright.sync_api import Page
 
 from raftfleet.journal import Journal, read_journal
 from raftfleet.judge.report.page import run_page
+from raftfleet.judge.report.page.timeline import timeline
 from raftfleet.judge.verdict import Judgement, judge
 from raftfleet.testing.journal import Story
 from tests.grafana.fleet import dated, leader_stop
+from tests.stored_runs.results import load
 
 lazy from .conftest import Open
 
 RELEASED = Path(__file__).parents[3] / "compatibility" / "run"
+STORED = Path(__file__).parents[3] / "stored_runs" / "journals"
 
 
 @pytest.fixture(scope="module")
@@ -172,3 +175,20 @@ def test_a_finding_begins_with_its_message_and_shows_no_timestamp(open_page: Ope
     first = open_page(run_page(judge(journal), journal)).locator(".findings li").first
     assert first.inner_text().split()[:2] == ["violation", "n1"]
     assert first.locator("a").all_inner_texts() == ["show in timeline"]
+
+
+@pytest.mark.parametrize("returns", [True, False])
+def test_the_time_without_a_leader_ends_when_the_old_leader_returns(returns: bool) -> None:
+    story = Story().running().drill("leader-moves").stop("n1").let(1)
+    journal = (story.start("n1") if returns else story).let(8).end().journal()
+    drawn = timeline(judge(journal), journal)
+    ends = [mark.end for lane in drawn.lanes for mark in lane.marks if mark.kind == "leaderless"]
+    assert {end.hi < drawn.drills[1] - 7 for end in ends} == {returns}
+
+
+def test_lost_writes_are_not_drawn_as_acknowledged() -> None:
+    journal = load(STORED / "redis-isolate-leader-pass.jsonl.xz")
+    judgement = judge(journal)
+    marks = [mark for lane in timeline(judgement, journal).lanes for mark in lane.marks]
+    lost = sum(int(mark.text.split()[0]) for mark in marks if mark.kind == "write lost")
+    assert lost == judgement.drills[0].stores.lost_as_configured > 0
