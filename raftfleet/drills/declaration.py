@@ -115,6 +115,8 @@ class Declaration(Record, frozen=True):
     """Whether the standard checks and the usual evidence apply, in addition to ``expects``."""
     disables: tuple[str, ...] = ()
     """The checks that the drill switches off."""
+    rests_later: bool = False
+    """Whether a later drill of the run measures the nodes at rest, so that this one does not have to."""
     misnamed_limits: tuple[str, ...] = ()
     """The warnings about variables that only resemble a limit, such as `raft_max_outage`."""
 

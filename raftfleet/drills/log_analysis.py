@@ -36,6 +36,7 @@ def with_log_analysis(drill: Declaration, system: str, variables: Mapping[str, A
             drill = replace(drill, watch=watch)
         drill = replace(
             drill,
+            rests_later=given != "final" and "returns-to-normal" not in drill.expects,
             expects=(*dict.fromkeys((*drill.expects, *expects)),),
             forbids=(*drill.forbids, "cache-agrees") if drill.writes else drill.forbids,
         )

@@ -17,15 +17,16 @@ _PASSIVE: Final = frozenset(
     | {"assert", "debug", "import_tasks", "include_tasks", "pause", "set_fact"}
 )
 """The modules that inject no fault. Any other module can, such as `shell`."""
-_CHECKS_AT_REST: Final = frozenset({"no-busy-loop", "returns-to-normal"})
 _LONGEST_AFTER_RESTARTS: Final = 5.0
 
 
 def can_shorten(drill: Declaration) -> bool:
     """Return whether a drill neither sets its period, nor measures the cluster after its recovery."""
+    listed = {*drill.expects, *drill.forbids}
     return (
         drill.watch is None
-        and _CHECKS_AT_REST.isdisjoint((*drill.expects, *drill.forbids))
+        and "no-busy-loop" not in listed
+        and ("returns-to-normal" not in listed or drill.rests_later)
         and "latency" not in drill.budget
         and drill.rates == Rates()
     )

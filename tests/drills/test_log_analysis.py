@@ -4,6 +4,7 @@ import pytest
 
 from raftfleet.drills.declaration import Declaration
 from raftfleet.drills.log_analysis import with_log_analysis
+from raftfleet.drills.observation_period import can_shorten
 from raftfleet.project.shipped_drills import full_run
 
 DRILL = Declaration("any", (), standard=True)
@@ -19,6 +20,8 @@ def test_every_drill_analyses_the_logs_and_only_the_last_waits_for_it():
     assert {(d.expects, d.forbids, d.watch) for d in others} == {
         (("returns-to-normal",), ("cache-agrees",), None)
     }
+    assert all(map(can_shorten, others))
+    assert not can_shorten(last)
     assert (last.expects, last.watch) == (("returns-to-normal", "no-busy-loop"), 30)
     assert "exit-during-start" in last.known_defects
 

@@ -124,8 +124,12 @@ def _all_back(window: DrillFacts) -> float:
     return max([window.start, *(a.hi for a in window.absences), *(f.hi for f in window.faults)])
 
 
+def _has_period(window: DrillFacts) -> bool:
+    return bool(window.drill.watch) and not window.of(ev.PeriodShortened)
+
+
 def _has_settled(window: DrillFacts) -> bool:
-    return bool(window.drill.watch) and not window.cut and window.end > _all_back(window) + _SETTLES
+    return _has_period(window) and not window.cut and window.end > _all_back(window) + _SETTLES
 
 
 def _continues(lines: LogLines, late: float) -> bool:
@@ -176,7 +180,7 @@ def _needless_elections(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _examined_logs(window: DrillFacts) -> int:
-    is_complete = _has_settled(window) or not (window.drill.watch or window.cut)
+    is_complete = _has_settled(window) or not (_has_period(window) or window.cut)
     return collected_logs(window) if is_listed(window) and is_complete else 0
 
 

@@ -131,3 +131,12 @@ def test_only_status_1_during_a_start_is_a_known_defect(is_starting, status, def
     story.stop("n2").spawn("n2") if is_starting else story.stop("n2").start("n2")
     story.let(0.5).stop("n2", status=status).start("n2")
     assert known_defects(story.end().journal()) == {defect}
+
+
+@pytest.mark.parametrize("is_shortened", [True, False])
+def test_a_drill_whose_period_was_shortened_needs_no_time_at_rest(*, is_shortened: bool) -> None:
+    story = drill().stop("n2").start("n2").let(1)
+    if is_shortened:
+        story.record(ev.PeriodShortened(seconds=0.5))
+    (judged,) = judge(story.end().journal()).drills
+    assert (judged.verdict == "pass") is is_shortened
