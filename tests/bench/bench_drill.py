@@ -31,7 +31,8 @@ import subprocess
 import sys
 import tempfile
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from raftfleet import sandbox
@@ -101,19 +102,24 @@ def run(station: Workstation, environment: dict[str, str], *words: str) -> tuple
     return seconds, after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
 
+def recovery_seconds(folder: Path) -> float:
+    """Return the seconds from the kill until all nodes have converged, in a run of `crash`."""
+    journal = read_journal(folder)
+    return journal.of(ev.TaskResult)[-1].t - journal.of(ev.NodeSignalled)[0].at.lo
+
+
 def measure(station: Workstation, environment: dict[str, str]) -> dict[str, float]:
     inits = [host.init_pid for host in station.sandbox.hosts]
     before, started = [*map(host_usage, inits)], started_on_machine()
     seconds, cpu = run(station, environment, "drill", "crash")
     started, after = started_on_machine() - started, [*map(host_usage, inits)]
     hosts = [(b[0] - a[0], b[1] - a[1]) for a, b in zip(before, after, strict=True)]
-    journal = read_journal(station.fleet.runs / "latest")
-    killed, converged = journal.of(ev.NodeSignalled)[0].at.lo, journal.of(ev.TaskResult)[-1].t
+    recovery = recovery_seconds(station.fleet.runs / "latest")
     status_seconds, status_cpu = run(station, environment, "status")
     return {
         "drill: seconds": seconds,
-        "drill: seconds from the kill to convergence": converged - killed,
-        "drill: seconds more than the cluster needs": seconds - (converged - killed),
+        "drill: seconds from the kill to convergence": recovery,
+        "drill: seconds more than the cluster needs": seconds - recovery,
         "drill: CPU seconds of the controller": cpu,
         "drill: CPU seconds on the idlest host": min(cpu for cpu, _ in hosts),
         "drill: processes on the busiest host": max(count for _, count in hosts),
@@ -221,15 +227,18 @@ def main() -> int:
     return int(not min(parts[name]() for name in options.parts))
 
 
-def compare(measure, runs: int, release: str) -> bool:
-    with (
-        tempfile.TemporaryDirectory() as folder,
-        versions(release) as environments,
-        empty_hosts(Path(folder), "bench") as hosts,
-    ):
+@contextmanager
+def empty_etcd() -> Iterator[Workstation]:
+    """Start three members without TLS or data, and write an inventory that only names their unit."""
+    with tempfile.TemporaryDirectory() as folder, empty_hosts(Path(folder), "bench") as hosts:
         station = Workstation(hosts.fleet)
         start_etcd(station)
         list_hosts(station, *MEMBERS)
+        yield station
+
+
+def compare(measure, runs: int, release: str) -> bool:
+    with versions(release) as environments, empty_etcd() as station:
         rounds = [
             {name: measure(station, environment) for name, environment in environments.items()}
             for _ in range(runs)
