@@ -8,6 +8,7 @@ import os
 import sqlite3
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
+from contextvars import ContextVar
 from pathlib import Path
 from typing import Final
 
@@ -15,17 +16,30 @@ import msgspec
 
 from raftfleet.errors import UsageError
 from raftfleet.util.directories import make_directory
+from raftfleet.util.messages import say
 
-__all__ = ["HistoryError", "history_path", "transaction"]
+__all__ = ["HistoryError", "HistoryLockedError", "brief_lock_waits", "history_path", "transaction"]
 
 _APPLICATION_ID: Final = int.from_bytes(b"raft")
 _VERSION: Final = 1
-_LOCK_TIMEOUT: Final = 60.0
+_BRIEF_TIMEOUT: Final = 2.0
+_LOCK_TIMEOUT: Final = ContextVar("seconds to wait for a locked history", default=60.0)
 _DAMAGE: Final = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_ERROR)
 
 
 class HistoryError(UsageError):
     """The history file cannot be read or written."""
+
+
+class HistoryLockedError(HistoryError):
+    """Another program has held a lock on the history file for the whole timeout."""
+
+
+@contextmanager
+def brief_lock_waits() -> Iterator[None]:
+    """Make this thread's transactions give up on a locked history after a few seconds."""
+    with _LOCK_TIMEOUT.set(_BRIEF_TIMEOUT):
+        yield
 
 
 def history_path() -> Path:
@@ -44,9 +58,9 @@ def transaction(path: Path, *, write: bool = False) -> Iterator[sqlite3.Connecti
         if write:
             make_directory(path.parent)
         source = path.absolute() if write or path.exists() else ":memory:"
-        connection = sqlite3.connect(source, timeout=_LOCK_TIMEOUT, isolation_level=None)
+        connection = sqlite3.connect(source, timeout=_BRIEF_TIMEOUT, isolation_level=None)
         with closing(connection) as database:
-            database.execute("BEGIN IMMEDIATE" if write else "BEGIN")
+            _begin(database, path, write=write)
             if database.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]:
                 _check(database, path, integrity=write)
             elif write:
@@ -66,11 +80,26 @@ def transaction(path: Path, *, write: bool = False) -> Iterator[sqlite3.Connecti
         code = getattr(error, "sqlite_errorcode", sqlite3.SQLITE_CORRUPT) & 0xFF
         if isinstance(error, sqlite3.Error) and code in _DAMAGE:
             raise _damaged(path, error) from None
-        raise HistoryError(
+        raise (HistoryLockedError if code == sqlite3.SQLITE_BUSY else HistoryError)(
             f"cannot {'write' if write else 'read'} the history {path}: {error}",
             hint="check the permissions, the free space and other programs that use the file, "
             "or set RAFTFLEET_HISTORY to another file",
         ) from None
+
+
+def _begin(database: sqlite3.Connection, path: Path, *, write: bool) -> None:
+    """Begin a transaction and take its lock. Report a wait that is not brief."""
+    timeout = _LOCK_TIMEOUT.get()
+    try:
+        database.execute("BEGIN IMMEDIATE" if write else "BEGIN")
+        database.execute("PRAGMA schema_version")
+    except sqlite3.OperationalError as error:
+        if error.sqlite_errorcode != sqlite3.SQLITE_BUSY or timeout <= _BRIEF_TIMEOUT:
+            raise
+        say(f"waiting up to {timeout:g} s for another program to unlock the history {path}")
+    database.execute(f"PRAGMA busy_timeout = {timeout * 1000:.0f}")
+    if not database.in_transaction:
+        database.execute("BEGIN IMMEDIATE")
 
 
 def _make_private(path: Path) -> None:

@@ -1,8 +1,11 @@
-"""Adds run directories to a history: those of earlier releases, and those of killed runs."""
+"""Adds run directories to a history: those of earlier releases, and those that could not add themselves."""
 
+import glob
+import hashlib
 import os
 import time
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -10,15 +13,24 @@ from raftfleet.errors import JournalError
 from raftfleet.journal import list_runs, read_journal
 from raftfleet.journal.events import RunStarted
 from raftfleet.journal.reader import JOURNAL
+from raftfleet.journal.run_folder import SUMMARY
 from raftfleet.journal.run_order import Arrival
 from raftfleet.judge.verdict import judge
 
-from .database import HistoryError, history_path, transaction
+from .database import HistoryError, HistoryLockedError, brief_lock_waits, history_path, transaction
 from .extract import entries_of
 from .writer import add_entries
 lazy from .model import Entry
 
-__all__ = ["abandoned_runs", "import_or_warn", "import_runs", "mark_unfinished", "run_directories"]
+__all__ = [
+    "abandoned_runs",
+    "defer",
+    "forget_deferred",
+    "import_or_warn",
+    "import_runs",
+    "mark_unfinished",
+    "run_directories",
+]
 
 _ABANDONED_AFTER: Final = 600.0
 """The seconds without a journal event after which an unfinished run counts as killed."""
@@ -47,6 +59,7 @@ def import_runs(path: Path, folders: Iterable[Path], warn: Callable[[str], None]
         )
         # A directory with another name, such as an unpacked artifact, can hold a new run by now.
         known = {directory for name, directory in rows if directory and directory.endswith(name)}
+    known -= {*_deferred(path)}
     missing = [folder for folder in folders if str(folder.resolve()) not in known]
     entries: list[Entry] = []
     for folder in missing:
@@ -62,9 +75,10 @@ def import_runs(path: Path, folders: Iterable[Path], warn: Callable[[str], None]
             warn(f"{folder} was not added to the history: {error.message}")
         except OSError as error:
             warn(f"{folder} was not added to the history: {error.strerror}")
-    if entries or (missing and path.exists()):
-        return add_entries(path, entries, missing, Arrival(time.time()))
-    return 0
+    is_needed = entries or (missing and path.exists())
+    added = add_entries(path, entries, missing, Arrival(time.time())) if is_needed else 0
+    forget_deferred(path, missing)
+    return added
 
 
 def import_or_warn(folders: Iterable[Path], warn: Callable[[str], None]) -> None:
@@ -77,15 +91,46 @@ def import_or_warn(folders: Iterable[Path], warn: Callable[[str], None]) -> None
 
 def mark_unfinished(path: Path, folder: Path) -> None:
     """Note that a run has started, so that a later run can add it if it is killed."""
-    with transaction(path, write=True) as database:
-        database.execute("INSERT OR IGNORE INTO unfinished VALUES (?)", (str(folder.resolve()),))
+    try:
+        with brief_lock_waits(), transaction(path, write=True) as database:
+            directory = str(folder.resolve())
+            database.execute("INSERT OR IGNORE INTO unfinished VALUES (?)", (directory,))
+    except HistoryLockedError:
+        defer(path, folder)
+
+
+def defer(path: Path, folder: Path) -> None:
+    """Create a link to a run beside a locked history, so that a later run can add it."""
+    with suppress(OSError):  # `raftfleet history import` can still add the run
+        _link(path, folder).symlink_to(folder.resolve())
+
+
+def forget_deferred(path: Path, folders: Iterable[Path]) -> None:
+    """Remove the links that `defer` has created for these runs."""
+    for folder in folders:
+        with suppress(OSError):
+            _link(path, folder).unlink()
+
+
+def _link(path: Path, folder: Path) -> Path:
+    digest = hashlib.sha256(bytes(folder.resolve())).hexdigest()[:16]
+    return path.parent / f"{path.name}.pending-{digest}"
+
+
+def _deferred(path: Path) -> list[str]:
+    links = path.parent.glob(f"{glob.escape(path.name)}.pending-*")
+    return [str(link.resolve()) for link in links]
 
 
 def abandoned_runs(path: Path, now: float) -> list[Path]:
-    """Return the directories of the runs that were killed before they could add themselves."""
+    """Return the directories of the runs that were killed, or that ended while the history was locked."""
     with transaction(path) as database:
-        folders = [Path(directory) for (directory,) in database.execute("SELECT * FROM unfinished")]
-    return [folder for folder in folders if abs(now - _last_write(folder)) > _ABANDONED_AFTER]
+        directories = {directory for (directory,) in database.execute("SELECT * FROM unfinished")}
+    return [
+        folder
+        for folder in map(Path, sorted(directories.union(_deferred(path))))
+        if os.access(folder / SUMMARY, os.F_OK) or abs(now - _last_write(folder)) > _ABANDONED_AFTER
+    ]
 
 
 def _last_write(folder: Path) -> float:

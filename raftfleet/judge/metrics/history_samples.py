@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from raftfleet.domain.claims import UnknownClaim
 from raftfleet.domain.state.settings_state import HIDDEN, Difference, causes_text
 from raftfleet.judge.history import Change, History, read_history
+from raftfleet.judge.history.database import brief_lock_waits
 from raftfleet.judge.history.regression_claims import series_claims
 lazy from raftfleet.journal.events import ClusterDescribed
 
@@ -30,7 +31,8 @@ _LONGEST_LABEL = 200
 
 def history_metrics(path: Path, described: ClusterDescribed) -> MetricValues:
     """Return one cluster's gauges from the history at ``path``. Raises `HistoryError`."""
-    history = read_history(path, of=described, last=_RUNS)
+    with brief_lock_waits():
+        history = read_history(path, of=described, last=_RUNS)
     return MetricValues.of(_samples(history, cluster_name(described)))
 
 

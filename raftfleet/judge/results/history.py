@@ -2,16 +2,23 @@
 
 import logging
 from collections.abc import Iterator, Sequence
+from contextlib import nullcontext
 lazy from pathlib import Path
 
 from raftfleet.domain.claims import Holds
 from raftfleet.journal.events import DrillStarted
-from raftfleet.journal.history_events import HistoryUnavailable, RegressionOpen, TimingsCompared
+from raftfleet.journal.history_events import (
+    HistoryUnavailable,
+    RegressionOpen,
+    StateRecorded,
+    TimingsCompared,
+)
 from raftfleet.journal.run_order import Arrival
 from raftfleet.judge.history import HistoryError, history_path, read_history
+from raftfleet.judge.history.database import HistoryLockedError, brief_lock_waits
 from raftfleet.judge.history.extract import entries_of
 from raftfleet.judge.history.regression_claims import series_claims
-from raftfleet.judge.history.stored_runs import abandoned_runs, import_runs
+from raftfleet.judge.history.stored_runs import abandoned_runs, defer, forget_deferred, import_runs
 from raftfleet.judge.history.writer import add_entries
 from raftfleet.judge.verdict import Judgement, judge
 from raftfleet.util.debug_log import internal_error_text
@@ -28,20 +35,35 @@ def add_to_history(judgement: Judgement, recorder: Recorder, folder: Path) -> Ju
     """Add a run to the history, and return its judgement with the open regressions of its drills.
 
     The regressions are recorded in the journal, so that later reports do not depend on the history.
-    A failure is recorded there too, and is not raised.
+    A failure is recorded there too, and is not raised. A later run adds a run that found the history
+    locked. Only `--fail-on-regression` waits long for a lock, because its verdict needs the history.
     """
+    is_needed = any(state.fail_on_regression for state in recorder.journal().of(StateRecorded))
+    with nullcontext() if is_needed else brief_lock_waits():
+        return _add(judgement, recorder, folder)
+
+
+def _add(judgement: Judgement, recorder: Recorder, folder: Path) -> Judgement:
+    path, journal = history_path(), recorder.journal()
     try:
-        path, journal = history_path(), recorder.journal()
         if abandoned := abandoned_runs(path, journal.events[-1].wall):
             import_runs(path, abandoned, warn)
         entries = entries_of(judgement, journal, folder)
         add_entries(path, entries, [folder], Arrival(journal.events[-1].wall, just_ended=True))
+        forget_deferred(path, [folder])
         if comparisons := list(_comparisons(path, entries, journal)):
             for comparison in comparisons:
                 recorder.record(comparison)
             judgement = judge(journal := recorder.journal())
             if (updated := entries_of(judgement, journal, folder)) != entries:
                 add_entries(path, updated)
+    except HistoryLockedError as error:
+        defer(path, folder)
+        warn(
+            f"another program has locked the history {path}, so this run was not checked for "
+            "regressions. The next run adds it to the history"
+        )
+        reason = error.message
     except HistoryError as error:
         warn(f"this run was not stored in the history or checked for regressions: {error}")
         reason = error.message

@@ -3,6 +3,9 @@
 import lzma
 import os
 import shutil
+import sqlite3
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
@@ -12,7 +15,7 @@ from raftfleet.cli import run
 from raftfleet.domain.claims import Holds
 from raftfleet.domain.values import Interval
 from raftfleet.journal import read_journal
-from raftfleet.judge.history import read_history
+from raftfleet.judge.history import database, read_history
 from raftfleet.judge.history.detection import RUNS_TO_COMPARE
 from raftfleet.judge.history.extract import entries_of, samples_of
 from raftfleet.judge.history.stored_runs import abandoned_runs, mark_unfinished
@@ -159,3 +162,58 @@ def test_no_regression_holds_only_once_the_history_has_enough_runs() -> None:
         return sum(isinstance(c, Holds) and c.subject == "no-regression" for c in claims)
 
     assert [holding() for _ in range(RUNS_TO_COMPARE)] == [0] * (RUNS_TO_COMPARE - 1) + [2]
+
+
+@contextmanager
+def locked(path: Path, mode: str) -> Iterator[sqlite3.Connection]:
+    with closing(sqlite3.connect(path, isolation_level=None, check_same_thread=False)) as other:
+        other.execute(f"BEGIN {mode}")
+        other.execute("SELECT * FROM runs").fetchall()
+        yield other
+
+
+@pytest.fixture
+def brief_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(database, "_BRIEF_TIMEOUT", 0.01)
+
+
+@pytest.mark.usefixtures("brief_timeout")
+@pytest.mark.parametrize("mode", ["EXCLUSIVE", "IMMEDIATE", "DEFERRED"])
+def test_the_next_run_adds_a_run_that_found_the_history_locked(
+    path: Path, mode: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    drill("plain")
+    with locked(path, mode):
+        assert drill("plain").exit_code == 0
+    messages = capsys.readouterr().err
+    assert "has locked the history" in messages
+    assert "waiting" not in messages
+    drill("plain")
+    assert {run.id for run in read_history(path).runs} == {"run-0", "run-1", "run-2"}
+    assert [*path.parent.glob("*pending*")] == []
+
+
+@pytest.mark.usefixtures("brief_timeout")
+def test_a_run_that_is_killed_while_the_history_is_locked_is_found(path: Path) -> None:
+    drill("plain")
+    killed = new_folder()
+    replayed("plain", killed).close()
+    with locked(path, "EXCLUSIVE"):
+        mark_unfinished(path, killed)
+    assert abandoned_runs(path, (killed / "journal.jsonl").stat().st_mtime + 1) == []
+    assert abandoned_runs(path, 1e12) == [killed.resolve()]
+    shutil.rmtree(killed)
+    drill("plain")
+    assert abandoned_runs(path, 1e12) == []
+
+
+@pytest.mark.usefixtures("brief_timeout")
+@pytest.mark.parametrize("mode", ["EXCLUSIVE", "IMMEDIATE"])
+def test_a_verdict_that_needs_the_history_reports_its_wait(
+    path: Path, mode: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    drill("plain")
+    with locked(path, mode) as other:
+        monkeypatch.setattr(database, "say", lambda _: other.execute("ROLLBACK"))
+        assert drill("plain", fails=True).exit_code == 0
+    assert {run.id for run in read_history(path).runs} == {"run-0", "run-1"}
