@@ -6,8 +6,10 @@ lazy from pathlib import Path
 
 import pytest
 
+import raftfleet
+from raftfleet.errors import Mark
 from raftfleet.inventory.yaml_loader import MarkedStr
-from raftfleet.playbook.templating import TemplatingError, check_syntax
+from raftfleet.playbook.templating import Scope, TemplatingError, check_syntax, environment
 from raftfleet.util.disk_cache import DiskCache
 
 CACHE = DiskCache(__file__)
@@ -68,3 +70,18 @@ def test_a_cached_template_is_still_checked() -> None:
                 check_syntax.check_template(text)
             with pytest.raises(TemplatingError, match="misspelt is not defined"):
                 check_syntax.check_names(text, ["known"])
+
+
+@pytest.mark.parametrize(("file", "entries"), [(raftfleet.__file__, 1), ("hosts.yml", 0)])
+def test_only_the_templates_of_raftfleet_are_stored(
+    entry: Path, file: str, entries: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A user's template can contain a secret."""
+    template = MarkedStr("{{ (count + 41) | string | list }}", Mark(file, 1, 1, ""))
+    for _ in range(2):
+        environment.compiled.cache_clear()
+        environment._compiled.cache_clear()
+        assert Scope(({"count": 1},)).evaluate(template) == ["4", "2"]
+        if entries:
+            monkeypatch.setattr(environment._Environment, "compile", None)
+    assert len({*entry.parent.iterdir()} - {entry}) == entries

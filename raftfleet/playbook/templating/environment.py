@@ -13,6 +13,7 @@ from contextvars import ContextVar
 from pathlib import Path
 from typing import Any, cast
 
+import jinja2
 from jinja2 import BaseLoader, Environment, Template, TemplateNotFound, nodes, pass_context
 from jinja2.lexer import Lexer
 from jinja2.nativetypes import NativeCodeGenerator
@@ -21,8 +22,10 @@ from jinja2.sandbox import SandboxedEnvironment
 from jinja2.utils import missing
 from jinja2.visitor import NodeTransformer
 
+from raftfleet import __version__
 from raftfleet.errors import RaftfleetError
 from raftfleet.inventory.yaml_loader import MarkedStr, read_text
+from raftfleet.util.disk_cache import DiskCache
 
 from .filters import FILTERS
 from .finalize import joined
@@ -118,6 +121,9 @@ def evaluated(context: Context, text: str) -> Any:
 
 _COMPILING = threading.RLock()
 _CACHED = 4096
+# The generated code depends on which filters and tests receive the context.
+_WITH_CONTEXT = (n for n, f in (*FILTERS.items(), *TESTS.items()) if hasattr(f, "jinja_pass_arg"))
+_CODE = DiskCache(__file__, __version__, jinja2.__version__, *_WITH_CONTEXT)
 _BITWISE = frozenset({"__and__", "__lshift__", "__or__", "__rshift__", "__xor__"})
 _HANDLE_UNDEFINED = frozenset(
     {"d", "default", "defined", "mandatory", "ternary", "type_debug", "undefined"}
@@ -384,15 +390,20 @@ def environment_of(kind: str, syntax: Syntax = ()) -> _Environment:
 
 
 @functools.lru_cache(maxsize=_CACHED)  # a hit must not wait for the lock
-def compiled(text: str, kind: str, syntax: Syntax = ()) -> Template:
-    """Compile a template, with caching."""
+def compiled(text: str, kind: str, syntax: Syntax = (), *, on_disk: bool = False) -> Template:
+    """Compile a template, with caching. ``on_disk`` is only for templates that contain no secrets."""
     with _COMPILING:  # the threads of all hosts need the same template at the same time
-        return _compiled(text, kind, syntax)
+        return _compiled(text, kind, syntax, on_disk=on_disk)
 
 
 @functools.lru_cache(maxsize=_CACHED)
-def _compiled(text: str, kind: str, syntax: Syntax) -> Template:
-    return environment_of(kind, syntax).from_string(text)
+def _compiled(text: str, kind: str, syntax: Syntax, *, on_disk: bool) -> Template:
+    environment, key = environment_of(kind, syntax), ascii((text, kind, syntax))
+    if not (code := _CODE.get(key) if on_disk else None):
+        code = environment.compile(text)
+        if on_disk:
+            _CODE.set(key, code)
+    return _LazyTemplate.from_code(environment, code, environment.make_globals(None))
 
 
 def template_line(frame: types.FrameType | None, at: int | None = None) -> TemplateLine | None:

@@ -32,6 +32,7 @@ lazy from .values import TemplateVariables
 __all__ = ["render", "render_final"]
 
 _SHOWN = 60  # the longest list of dict keys to show in a hint, in characters
+_PACKAGE = f"{Path(__file__).parents[2]}/"
 
 
 def render(text: str, scope: TemplateVariables) -> Any:
@@ -67,7 +68,8 @@ def _render(text: str, scope: TemplateVariables, kind: str) -> Any:
     folders: tuple[str, ...] = ()
     if isinstance(text, TemplateFile):
         syntax, folders, scope = text.syntax, text.folders, scope.over(text.variables)
-    template = compiled(str(text), kind, syntax)
+    is_ours = bool((mark := mark_of(text)) and mark.file.startswith(_PACKAGE))
+    template = compiled(str(text), kind, syntax, on_disk=is_ours)
     context = LazyContext(template.environment, scope, None, template.blocks)  # type: ignore[arg-type]
     token = RENDERING.set((scope, folders))
     try:
