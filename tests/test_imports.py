@@ -66,3 +66,12 @@ def test_help_imports_few_modules() -> None:
     assert "click" in modules
     assert len(modules) <= 165
     assert len([name for name in modules if name.startswith("raftfleet")]) <= 25
+
+
+def test_invoke_imports_its_test_helpers_only_on_use() -> None:
+    result = python(
+        "from raftfleet.util.library_imports import defer_unused_imports; defer_unused_imports()\n"
+        "import sys, fabric, invoke; print('asyncio' in sys.modules)\n"
+        "print(invoke.MockContext(run='ok').run('true').stdout)"
+    )
+    assert (result.stderr, result.stdout.split()) == ("", ["False", "ok"])

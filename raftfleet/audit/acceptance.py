@@ -7,10 +7,10 @@ lazy import datetime as dt
 
 from msgspec.structs import replace
 
-from raftfleet.domain.state.data_changes import matches
 from raftfleet.domain.suggested_entries import suggested_entry
 from raftfleet.errors import nearest_hint
 lazy from raftfleet.domain.audit import AcceptedFinding, Audit, AuditFinding, ClusterFacts
+lazy from raftfleet.domain.state.data_changes import matches
 
 lazy from .rules import Rule, RuleSet
 

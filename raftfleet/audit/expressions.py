@@ -9,11 +9,11 @@ from typing import Any
 from raftfleet.errors import RaftfleetError
 from raftfleet.inventory import mark_of
 from raftfleet.playbook.templating import Scope, TemplatingError
-from raftfleet.playbook.templating.check_syntax import names_in
-from raftfleet.playbook.templating.undefined import deferred
 from raftfleet.systems.described.responses import NotJsonError
 from raftfleet.systems.facts import MODULES, function_named
 from raftfleet.systems.facts.unknown import UnknownFactError
+lazy from raftfleet.playbook.templating.check_syntax import names_in
+lazy from raftfleet.playbook.templating.undefined import deferred
 
 __all__ = ["internal_error", "value_of"]
 

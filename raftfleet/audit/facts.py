@@ -10,12 +10,12 @@ lazy from pathlib import Path
 from raftfleet.errors import SourceError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.yaml_loader import read_text
-from raftfleet.playbook.templating.check_syntax import names_in
-from raftfleet.systems.described.adapter import Described
+from raftfleet.systems.described import is_described
 from raftfleet.systems.described.keys import ANSWER
 from raftfleet.systems.described.queries import QueryTemplate, read_query
 from raftfleet.systems.facts import MODULES, function_named
 from raftfleet.util.record import Record
+lazy from raftfleet.playbook.templating.check_syntax import names_in
 lazy from raftfleet.systems import System
 lazy from raftfleet.systems.described.section import Section
 
@@ -142,7 +142,7 @@ def _request(
 ) -> dict[str, Any]:
     """Return the fields of a `Fact` that describe its request."""
     if source == "ask":
-        ways = system.description.ways if isinstance(system, Described) else {}
+        ways = system.description.ways if is_described(system) else {}
         query = fact.names("ask")
         way = ways.get(next(iter(query))) if len(query.given) == 1 else None
         if way and way.kind == "program" and isinstance(query.given[way.name], dict):

@@ -20,9 +20,7 @@ from raftfleet.domain.diagnosis import Diagnosis, diagnosis_of
 from raftfleet.domain.values import GroupStatus, Role
 from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableError, UsageError
 from raftfleet.playbook.templating import Scope, TemplatingError
-from raftfleet.playbook.templating.check_syntax import names_in
-from raftfleet.systems.described.adapter import Described
-from raftfleet.systems.described.client import NodeClient, response_variables
+from raftfleet.systems.described import is_described
 from raftfleet.systems.described.config_formats import options_in, parse_config, without_unset
 from raftfleet.systems.described.denials import DeniedError
 from raftfleet.systems.described.responses import ResponseVariables
@@ -37,7 +35,9 @@ from raftfleet.util.clock import Deadline
 from raftfleet.util.reasons import Cause
 from raftfleet.util.threads import parallel_dict
 lazy from raftfleet.cluster import Cluster
+lazy from raftfleet.playbook.templating.check_syntax import names_in
 lazy from raftfleet.systems import Node
+lazy from raftfleet.systems.described.client import NodeClient, response_variables
 
 from . import host, keys
 from .certificate_use import read_certificates
@@ -236,7 +236,7 @@ class NodeFacts:
     def peer_refusals(self) -> list[PeerRefusal]:
         """Return the responses with which the node refuses all other hosts, and so its peers."""
         system = self._system
-        if isinstance(system, Described):
+        if is_described(system):
             self.outcome("state")
             self.renew_deadline()
             with suppress(UnknownFactError, RaftfleetError):
@@ -280,7 +280,7 @@ class NodeFacts:
 
     def _status_denials(self) -> Sequence[AuthenticationError | None]:
         system = self._system
-        return system.status_denials(self._access) if isinstance(system, Described) else ()
+        return system.status_denials(self._access) if is_described(system) else ()
 
     def _check_denials(self, denials: Sequence[AuthenticationError | None]) -> None:
         """Keep the denials of the status queries. The status is unknown if the first was denied."""
@@ -325,7 +325,7 @@ class NodeFacts:
         except AccessError as error:
             failure = UnknownFactError(f"cannot read the node's settings: {error}")
         self.node = replace(self.node, variables={**self.node.variables, **reported})
-        if not isinstance(system, Described):
+        if not is_described(system):
             return {"settings": failure}
         values = settings_of(system.description, self.node)
         section = system.description.settings
@@ -546,7 +546,7 @@ class NodeFacts:
         system = self._system
         if fact.source == "adapter":
             return {"answer": system.audit_readers[fact.request](self._access, timeout)}
-        if fact.query and isinstance(system, Described):
+        if fact.query and is_described(system):
             client, way = NodeClient(system.description, self._access), fact.query.way
             values = {name: scope[name] for name in scope if name not in client.variables}
             query = client.query(fact.query, values, read_only=True)

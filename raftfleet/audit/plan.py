@@ -5,9 +5,9 @@ import json
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.systems.described.adapter import Described
 from raftfleet.util.record import Record
+lazy from raftfleet.playbook.templating.check_syntax import names_in
 lazy from raftfleet.systems import System
 lazy from raftfleet.systems.described.description import Description
 lazy from raftfleet.systems.described.queries import QueryTemplate

@@ -5,10 +5,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from raftfleet.playbook.templating import Scope, TemplatingError
-from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.systems.facts import MODULES
 from raftfleet.systems.facts.unknown import UnknownFactError
 lazy from raftfleet.domain.node_recovery import Placeholder
+lazy from raftfleet.playbook.templating.check_syntax import names_in
 
 from .collect import Target, read_facts
 from .expressions import value_of

@@ -14,14 +14,14 @@ from msgspec.structs import replace
 from raftfleet.domain.audit import Gap, Hazard, Trigger, UnknownFact
 from raftfleet.errors import nearest_hint
 from raftfleet.inventory import load_yaml, mark_of
-from raftfleet.playbook.templating.check_syntax import cached_on_disk, names_in
 from raftfleet.products import product_file
-from raftfleet.systems.described.adapter import Described
+from raftfleet.systems.described import is_described
 from raftfleet.systems.described.config_formats import FORMATS
 from raftfleet.systems.described.section import Section
 from raftfleet.systems.facts import MODULES
 from raftfleet.util.input_files import is_present
 from raftfleet.util.record import Record
+lazy from raftfleet.playbook.templating.check_syntax import cached_on_disk, names_in
 lazy from raftfleet.systems import System
 
 from . import keys
@@ -212,7 +212,7 @@ def load_rules(system: System, folders: Iterable[Path] = ()) -> RuleSet:
     Raises `SourceError` with the location of the first mistake.
     """
     folders = [folder for folder in folders if is_present(folder / "audit")]
-    source = system.description if isinstance(system, Described) else type(system)
+    source = system.description if is_described(system) else type(system)
     if not folders and (loaded := _BUILT_IN.get(system.name)) and loaded[0] is source:
         return loaded[1]
     with cached_on_disk(f"rules of {system.name}"):
@@ -229,7 +229,7 @@ def _load_rules(system: System, folders: Iterable[Path]) -> RuleSet:
     files = {
         path: _top(path) for path in dict.fromkeys(p.resolve() for p in paths if is_present(p))
     }
-    description = system.description if isinstance(system, Described) else None
+    description = system.description if is_described(system) else None
     variables = frozenset(description.variables if description else ())
     supplied = {*MODULES, *variables, *keys.NODE_FACTS, *keys.CLUSTER_FACTS}
     declared = {name for top in files.values() for name in top.names("facts")}
@@ -285,9 +285,7 @@ def _undefined(system: System, facts: Mapping[str, Fact]) -> Iterator[tuple[str,
                 name,
                 UnknownFact(f"the audit has not examined {subject}", needs, gap=Gap.UNDEFINED),
             )
-    if not (
-        system.description.discovery.files if isinstance(system, Described) else system.discovery
-    ):
+    if not (system.description.discovery.files if is_described(system) else system.discovery):
         reason = "the audit has not examined the configuration files"
         why = UnknownFact(reason, "`discovery.files` in the description", gap=Gap.UNDEFINED)
         yield from ((name, why) for name in _FROM_CONFIGURATION if name not in facts)

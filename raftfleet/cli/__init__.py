@@ -18,6 +18,7 @@ from raftfleet.errors import ExitCode, RaftfleetError, UsageError, nearest
 from raftfleet.util.clock import note_launch
 from raftfleet.util.closed_terminal import guard_process
 from raftfleet.util.debug_log import internal_error_text, stop_debug
+from raftfleet.util.library_imports import defer_unused_imports
 from raftfleet.util.redaction import escape_controls
 lazy from raftfleet.journal.error_events import all_errors
 lazy from raftfleet.judge.report import JsonLines
@@ -171,6 +172,7 @@ add_debug_option(root)
 def main(argv: Sequence[str] | None = None) -> None:
     """Run the command line and exit the process with its exit code."""
     note_launch()
+    defer_unused_imports()
     _exempt_modules_from_gc()
     guard_process()
     code = run(list(sys.argv[1:] if argv is None else argv))

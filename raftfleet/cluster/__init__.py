@@ -35,8 +35,8 @@ from .supervisors import (
     is_externally_managed,
     supervisor_of,
 )
-from .task_control import TaskControl
 from .triggers import why_undetectable
+lazy from .task_control import TaskControl
 
 __all__ = [
     "EXTERNAL_SUPERVISORS",

@@ -22,10 +22,10 @@ from raftfleet.errors import (
 from raftfleet.journal.events import UndoIncomplete
 from raftfleet.transport import Command
 from raftfleet.util.reasons import Cause, Reason, joined
-from raftfleet.workload.drill_writes import DrillWrites
 lazy from raftfleet.journal import Recorder
 lazy from raftfleet.systems.protocol import Node, System
 lazy from raftfleet.transport.protocol import Transport
+lazy from raftfleet.workload.drill_writes import DrillWrites
 
 from .api.direct_address import direct_address
 from .consent import Consent, Unrestricted, quorum_loss

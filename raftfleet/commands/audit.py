@@ -56,11 +56,25 @@ def audit(
     features' observations, such as the connected clients. Raises `SourceError` for an invalid rule
     or acceptance, before any fact is read.
     """
-    rules, accepted = read_rules(session)
+    # The observation has a minimum duration, so it begins before the rules are loaded.
+    with session.features.watching(session.control()) if observes else nullcontext():
+        rules, accepted = read_rules(session)
+        rules = rules.only(only) if only else rules
+        result = evaluate(collect(_target(session, accepted, missing), rules), rules)
+        if observes:
+            result = msgspec.structs.replace(result, observed=session.features.observations())
+    for text in unmatched_items(result, rules):
+        warn_once(text)
+    return result
+
+
+def _target(
+    session: Session, accepted: tuple[AcceptedFinding, ...], missing: Sequence[str]
+) -> Target:
     cluster = session.control().cluster
     variables = session.fleet.variables(next(iter(session.fleet.hosts.values())))
     via = application_hosts(session.fleet)
-    target = Target(
+    return Target(
         name=session.related.selected_name,
         cluster=cluster,
         topology=session.related.topology(),
@@ -71,14 +85,6 @@ def audit(
         missing=tuple(missing),
         unlisted=partial(unlisted_members, cluster, command=session.fleet.command_to_add_hosts),
     )
-    rules = rules.only(only) if only else rules
-    with session.features.watching(session.control()) if observes else nullcontext():
-        result = evaluate(collect(target, rules), rules)
-        if observes:
-            result = msgspec.structs.replace(result, observed=session.features.observations())
-    for text in unmatched_items(result, rules):
-        warn_once(text)
-    return result
 
 
 def audit_inventory(session: Session) -> Audit:

@@ -6,12 +6,12 @@ from collections import Counter
 from contextlib import suppress
 
 from raftfleet.commands.audit import for_audit
-from raftfleet.discovery.discover import is_ignored
-from raftfleet.discovery.search import search
 from raftfleet.errors import RaftfleetError
 from raftfleet.project.fleet import Fleet, offline_fleet
 from raftfleet.session.session import Session
 from raftfleet.util.messages import warn
+lazy from raftfleet.discovery.discover import is_ignored
+lazy from raftfleet.discovery.search import search
 lazy from raftfleet.project.options import RunOptions
 
 __all__ = ["warn_about_unlisted_clusters"]

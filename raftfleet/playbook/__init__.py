@@ -9,11 +9,6 @@ The caller supplies the task modules, such as `copy` and `command`. Only include
 
 from raftfleet.journal.recap import Recap
 
-from .engine import Engine, FactCache, Options, index_of_start_playbook
-from .extension import PlayExtension
-from .listing import list_plays
-from .module import Module
-from .syntax import Playbook, load_playbook
 from .templating import (
     Scope,
     TemplatingError,
@@ -21,6 +16,11 @@ from .templating import (
     trust_as_template,
     undefined,
 )
+lazy from .engine import Engine, FactCache, Options, index_of_start_playbook
+lazy from .extension import PlayExtension
+lazy from .listing import list_plays
+lazy from .module import Module
+lazy from .syntax import Playbook, load_playbook
 
 __all__ = [
     "Engine",

@@ -7,18 +7,8 @@ from typing import Final, NoReturn
 
 from raftfleet.drills.extension import DrillExtension
 from raftfleet.errors import RaftfleetError, SourceError, UsageError
-from raftfleet.modules.ansible import ALTERNATIVES, ansible_modules
-from raftfleet.modules.ansible_library.ansible_functions import AnsibleFunctions
-from raftfleet.modules.ansible_library.installed_ansible import ansible_connection
-from raftfleet.modules.ansible_library.library import Libraries
-from raftfleet.modules.ansible_library.other_modules import OtherModules
-from raftfleet.modules.ansible_library.plugin_folders import PluginFolders
-from raftfleet.modules.custom_modules import load_custom_modules
-from raftfleet.modules.fabric import fabric_modules, planned_fabric_modules
-from raftfleet.modules.raft import raft_modules
 from raftfleet.playbook import Module, Playbook, load_playbook
 from raftfleet.playbook.chain import chain
-from raftfleet.playbook.syntax.check_includes import RunCertainty
 from raftfleet.playbook.syntax.problems import MAY_BE_SKIPPED, ErrorCollector
 from raftfleet.playbook.templating.other_functions import set_ansible_fallback
 from raftfleet.project.ansible_cfg import AnsibleSettings
@@ -28,7 +18,17 @@ from raftfleet.project.raftfleet_toml import project_settings
 from raftfleet.shipped import shipped
 from raftfleet.util.messages import warn
 lazy from raftfleet.cluster import TaskControl
+lazy from raftfleet.modules.ansible import ALTERNATIVES, ansible_modules
+lazy from raftfleet.modules.ansible_library.ansible_functions import AnsibleFunctions
+lazy from raftfleet.modules.ansible_library.installed_ansible import ansible_connection
+lazy from raftfleet.modules.ansible_library.library import Libraries
+lazy from raftfleet.modules.ansible_library.other_modules import OtherModules
+lazy from raftfleet.modules.ansible_library.plugin_folders import PluginFolders
+lazy from raftfleet.modules.custom_modules import load_custom_modules
+lazy from raftfleet.modules.fabric import fabric_modules, planned_fabric_modules
+lazy from raftfleet.modules.raft import raft_modules
 lazy from raftfleet.playbook.extension import PlayExtension
+lazy from raftfleet.playbook.syntax.check_includes import RunCertainty
 
 __all__ = [
     "check_syntax",

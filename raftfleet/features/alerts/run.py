@@ -13,10 +13,10 @@ lazy from raftfleet.drills.declaration import Declaration
 lazy from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
 lazy from raftfleet.workload.participants import Participant
 
-from .plan import PlannedAlerts
-from .settings import VARIABLE, Alert, read_alerts
 lazy from .participant import DrillAlerts, obstacle_in, poll
+lazy from .plan import PlannedAlerts
 lazy from .servers import AlertReader
+lazy from .settings import VARIABLE, Alert, read_alerts
 
 __all__ = ["AlertsRun"]
 

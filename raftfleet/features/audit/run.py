@@ -7,8 +7,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from raftfleet.audit import Rule, Target, collect, evaluate
-from raftfleet.audit.acceptance import unmatched_items
-from raftfleet.audit.stop_diagnosis import Diagnosis, diagnose
 from raftfleet.domain.audit import (
     AcceptedFinding,
     Audit,
@@ -18,30 +16,32 @@ from raftfleet.domain.audit import (
     Trigger,
     Unchecked,
 )
-from raftfleet.drills.declaration import Declaration, with_limits
-from raftfleet.drills.plan.hazards import PlannedHazard
 from raftfleet.errors import UsageError, nearest_hint
 from raftfleet.journal.history_events import FaultsPermitted, RisksFound
-from raftfleet.playbook.engine.interrupt import pause
 from raftfleet.project.audit_settings import accepted_findings, is_audit_enabled
 from raftfleet.project.cluster_variables import cluster_names
 from raftfleet.project.proxy_hosts import listed_proxy_hosts, proxy_hosts
 from raftfleet.session.feature_run import FeatureRun, RunContext
 from raftfleet.util.messages import warn_once
 from raftfleet.workload.participants import Participant, Participants
+lazy from raftfleet.audit.acceptance import unmatched_items
 lazy from raftfleet.audit.defects import Defect
 lazy from raftfleet.audit.rules import RuleSet
+lazy from raftfleet.audit.stop_diagnosis import Diagnosis, diagnose
 lazy from raftfleet.cluster import Control
+lazy from raftfleet.drills.declaration import Declaration, with_limits
 lazy from raftfleet.drills.plan.dry_run import DryRun
+lazy from raftfleet.drills.plan.hazards import PlannedHazard
 lazy from raftfleet.journal.events import Event
 lazy from raftfleet.playbook import Playbook
+lazy from raftfleet.playbook.engine.interrupt import pause
 
 from .events import DefectSuspected, ProxyFound, RisksUnchecked
-from .hazards import ANY_NODE, can_stop_other_clusters, possible_events, predicted_hazards
-from .rebuild_reader import RebuildReader
-from .refusal import refusal, refusal_after_timeouts, refuse_failing_restarts, unchecked_losses
-from .stop_model import AuditedStops
-from .stop_watcher import StopWatcher
+lazy from .hazards import ANY_NODE, can_stop_other_clusters, possible_events, predicted_hazards
+lazy from .rebuild_reader import RebuildReader
+lazy from .refusal import refusal, refusal_after_timeouts, refuse_failing_restarts, unchecked_losses
+lazy from .stop_model import AuditedStops
+lazy from .stop_watcher import StopWatcher
 
 __all__ = ["AuditRun"]
 

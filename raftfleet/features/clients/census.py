@@ -10,7 +10,7 @@ from typing import Final
 from raftfleet.cluster.api.settings import api_settings_of
 from raftfleet.errors import RaftfleetError
 from raftfleet.systems import system_names
-from raftfleet.systems.described.client_writes import ClientWrites
+from raftfleet.systems.described import is_described
 from raftfleet.systems.protocol import AccessError, ClientSession, Node, System
 from raftfleet.util.addresses import controller_addresses, is_ip_address, is_loopback
 from raftfleet.util.threads import parallel_dict
@@ -18,6 +18,7 @@ from raftfleet.util.waiting import sleep, wait_until
 lazy from raftfleet.cluster import Cluster
 lazy from raftfleet.cluster.related.client_path import Proxy
 lazy from raftfleet.session.feature_run import RunContext
+lazy from raftfleet.systems.described.client_writes import ClientWrites
 
 from .domain.rejections import LOCAL, READ_ONLY
 from .events import Client, ClientsFound, Span
@@ -64,7 +65,7 @@ class Census:
         self._controller_is_ours = (
             not (system.asked_by_host and system.rejection_kinds)
             or bool(system.messaging)
-            or isinstance(system.writes, ClientWrites)
+            or (is_described(system) and isinstance(system.writes, ClientWrites))
         )
         ignored = {*filter(is_ip_address, self._nodes)}
         self._controller = controller_addresses(ignored)

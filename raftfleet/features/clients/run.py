@@ -15,12 +15,12 @@ lazy from raftfleet.drills.plan.dry_run import DryRun
 lazy from raftfleet.playbook import Playbook
 lazy from raftfleet.workload.participants import Participant
 
-from .application import Application
-from .census import Census
 from .events import ClientsFollowed, ClientsFound
-from .participant import DrillClients
-from .settings import Settings, read_settings
-from .write_counter import WriteCounter
+lazy from .application import Application
+lazy from .census import Census
+lazy from .participant import DrillClients
+lazy from .settings import Settings, read_settings
+lazy from .write_counter import WriteCounter
 
 __all__ = ["ClientsRun"]
 

@@ -6,7 +6,7 @@ lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
 lazy from raftfleet.workload.traffic import Traffic
 
-from .clients import Clients
+lazy from .clients import Clients
 
 __all__ = ["ContentionRun"]
 

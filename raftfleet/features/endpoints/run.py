@@ -16,9 +16,9 @@ lazy from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
 lazy from raftfleet.project.fleet import Fleet
 lazy from raftfleet.session.connections import Connections
 
-from .plan import PlannedEndpoints
 lazy from .domain import HINT_NOT_RUN
 lazy from .participant import DrillEndpoints
+lazy from .plan import PlannedEndpoints
 lazy from .settings import Endpoint, EndpointSettings, parse_endpoints
 lazy from .standard_client import Declared, StandardClient
 lazy from .standard_participant import StandardParticipant

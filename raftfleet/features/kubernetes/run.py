@@ -4,7 +4,7 @@ from raftfleet.session.feature_run import FeatureRun
 lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
 
-from .api_servers import ApiClients
+lazy from .api_servers import ApiClients
 
 __all__ = ["KubernetesRun"]
 

@@ -13,20 +13,20 @@ from raftfleet.session.feature_run import FeatureRun
 from raftfleet.systems.drivers import MissingLibraryError
 from raftfleet.util.addresses import is_loopback
 from raftfleet.util.messages import say
-from raftfleet.workload.connection_hints import is_rejection
 lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
 lazy from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
 lazy from raftfleet.systems.protocol import Node
+lazy from raftfleet.workload.connection_hints import is_rejection
 lazy from raftfleet.workload.participants import Participant
 
-from .access import check_access
-from .participant import DrillMessaging
-from .plan import PlannedMessaging
-from .settings import Route, Selection, select_workloads
-from .workload.layout import describe, rate_of
-from .workload.residue import find_messaging_residue, remove_partitions
-from .workload.workers import Context
+lazy from .access import check_access
+lazy from .participant import DrillMessaging
+lazy from .plan import PlannedMessaging
+lazy from .settings import Route, Selection, select_workloads
+lazy from .workload.layout import describe, rate_of
+lazy from .workload.residue import find_messaging_residue, remove_partitions
+lazy from .workload.workers import Context
 
 __all__ = ["MessagingRun"]
 

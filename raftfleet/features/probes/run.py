@@ -16,9 +16,9 @@ lazy from raftfleet.inventory import Host
 lazy from raftfleet.transport import Transport
 lazy from raftfleet.workload.participants import Participant
 
-from .participant import DrillProbes
-from .plan import PlannedProbes
 lazy from .monitor import Monitor
+lazy from .participant import DrillProbes
+lazy from .plan import PlannedProbes
 lazy from .settings import VARIABLE, Probe, read_probes
 
 __all__ = ["ProbesRun"]

@@ -9,9 +9,9 @@ lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
 lazy from raftfleet.drills.plan.dry_run_cluster import DryRunCluster
 
-from .participant import AWAITED, StateGate
-from .reader import StateReader
-from .settings import read_settings
+lazy from .participant import AWAITED, StateGate
+lazy from .reader import StateReader
+lazy from .settings import read_settings
 
 __all__ = ["StateRun"]
 

@@ -5,7 +5,7 @@ lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
 lazy from raftfleet.workload.participants import Participant
 
-from .participant import DrillTopics
+lazy from .participant import DrillTopics
 
 __all__ = ["TopicsRun"]
 

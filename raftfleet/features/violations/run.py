@@ -8,7 +8,7 @@ from raftfleet.session.feature_run import FeatureRun
 lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
 
-from .participant import ViolationWatcher
+lazy from .participant import ViolationWatcher
 
 __all__ = ["ViolationsRun"]
 

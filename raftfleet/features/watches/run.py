@@ -6,7 +6,7 @@ lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
 lazy from raftfleet.workload.traffic import Traffic
 
-from .watchers import Watchers
+lazy from .watchers import Watchers
 
 __all__ = ["WatchesRun"]
 

@@ -1,14 +1,14 @@
 """Reports of a run: live terminal output, the verdict, and HTML, JUnit, Markdown and JSON output."""
 
-from .cluster_status import show_cluster_state
-from .compact_console import CompactConsole
-from .console import LiveConsole
-from .jsonl import JsonLines
-from .quiet_console import QuietConsole
-from .summary_footer import show_closing
 from .terminal import Terminal
+lazy from .cluster_status import show_cluster_state
+lazy from .compact_console import CompactConsole
+lazy from .console import LiveConsole
+lazy from .jsonl import JsonLines
 lazy from .junit import junit_xml
+lazy from .quiet_console import QuietConsole
 lazy from .summary import show_judgement
+lazy from .summary_footer import show_closing
 lazy from .verdict_screen import show_end
 
 __all__ = [

@@ -18,10 +18,10 @@ lazy from raftfleet.domain.audit import (
     Unchecked,
 )
 
-from .junit import Suite, suites_xml
-from .junit_cases import Case
-from .markdown import escaped
 from .text import aligned, cells, shortened, wrapped
+lazy from .junit import Suite, suites_xml
+lazy from .junit_cases import Case
+lazy from .markdown import escaped
 lazy from .terminal import Terminal
 
 __all__ = [

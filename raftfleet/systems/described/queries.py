@@ -6,8 +6,8 @@ from typing import Any, Final
 from msgspec import field
 
 from raftfleet.errors import SourceError
-from raftfleet.playbook.templating.check_syntax import names_in
 from raftfleet.util.record import Record
+lazy from raftfleet.playbook.templating.check_syntax import names_in
 
 from .keys import (
     Context,

@@ -7,7 +7,7 @@ from typing import Any, Final
 from raftfleet.errors import Mark, SourceError
 from raftfleet.inventory.marked import MarkedDict, MarkedList, MarkedStr
 from raftfleet.inventory.settings_reader import SettingsReader, describe_value
-from raftfleet.playbook.templating.check_syntax import (
+lazy from raftfleet.playbook.templating.check_syntax import (
     check_expression,
     check_names,
     check_template,
