@@ -33,9 +33,8 @@ from multiprocessing import get_context
 from pathlib import Path
 from typing import NamedTuple
 
-lazy from tests.real_broker.checkout import HOME, maintainers_machine
-
 from tests.real_broker.cluster import BROKER
+lazy from tests.real_broker.checkout import HOME, maintainers_machine
 
 from .bench_drill import empty_etcd, print_header, print_row, recovery_seconds
 from .bench_state import running, timed
