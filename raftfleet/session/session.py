@@ -79,7 +79,7 @@ from .playbook_runner import PlaybookRunner
 from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
 from .preflight import Preflight
 from .related import RelatedClusters
-from .variable_checks import check_variables, cluster_settings, misnamed_limits
+from .variable_checks import check_variables, cluster_settings, misnamed_limits, refuse_overridden
 lazy from .consent import RunConsent
 lazy from .disruptions import declared_disruptions, is_disruptive, predicted_disruptions
 lazy from .feature_run import FeatureRuns, RunContext
@@ -248,6 +248,9 @@ class Session:
             steps = steps_for_build(self.fleet, steps)
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.blocking_errors])
+        prepared = list(zip(steps, playbooks, strict=True))
+        if self.options.refuses_unused:
+            refuse_overridden(self.options.extra_vars, prepared)
         self.fleet.check_playbooks(playbooks)
         nodes = self.fleet.nodes if any(map(acts_on_cluster, playbooks)) else ()
         if any(map(is_shipped, playbooks)) and not self.fleet.hosts:  # or it would pass vacuously
@@ -260,7 +263,7 @@ class Session:
         for node in nodes if nodes and installs and not self.fleet.externally_managed else ():
             if deploy := self.fleet.system.deploy:
                 deploy.artifacts(node)
-        return list(zip(steps, playbooks, strict=True))
+        return prepared
 
     def run(
         self, prepared: Sequence[tuple[Step, Playbook]], *, remember: bool = False

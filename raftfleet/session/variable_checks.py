@@ -4,6 +4,8 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from raftfleet.errors import UsageError
+from raftfleet.project.extra_vars import is_typed
 from raftfleet.project.playbook_kinds import acts_on_cluster, is_drill
 from raftfleet.project.raftfleet_toml import project_settings
 from raftfleet.project.unused_settings import warn_about_unused_settings
@@ -15,10 +17,11 @@ lazy from raftfleet.playbook import Playbook
 lazy from raftfleet.project.accepted_failures import warn_about_unused_entries
 lazy from raftfleet.project.fleet import Fleet
 lazy from raftfleet.project.options import RunOptions
+lazy from raftfleet.project.shipped_drills import Step
 
 lazy from .feature_run import FeatureRuns
 
-__all__ = ["check_variables", "cluster_settings", "misnamed_limits"]
+__all__ = ["check_variables", "cluster_settings", "misnamed_limits", "refuse_overridden"]
 
 
 def check_variables(
@@ -61,6 +64,18 @@ def check_variables(
     )
     for warning in warnings:
         warn(warning)
+
+
+def refuse_overridden(given: Mapping[str, Any], steps: Sequence[tuple[Step, Playbook]]) -> None:
+    """Raise `UsageError` for a `-e` variable that all the drills that read it get from elsewhere."""
+    for name in filter(is_typed, given):
+        readers = [s for s, book in steps if any(name in p.settings.variables for p in book.plays)]
+        values = {str(step.extra_vars.get(name, given[name])) for step in readers}
+        if values and str(given[name]) not in values:
+            raise UsageError(
+                f"`-e {name}` would have no effect, because this run sets it to {' and '.join(sorted(values))}",
+                hint="use --rounds" if name == "rounds" else "run the drills by their own names",
+            )
 
 
 def cluster_settings(

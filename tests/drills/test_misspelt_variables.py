@@ -96,6 +96,13 @@ def test_a_built_in_drill_accepts_variables_with_other_readers(
     assert code == 0, output
 
 
+@pytest.mark.parametrize("words", ["full -e victim=n2", "d-rolling --rounds 2 -e rounds=3"])
+def test_a_variable_that_the_run_overrides_is_refused(project: FleetProject, words: str) -> None:
+    code, output = plan(project, *words.split())
+    assert code == 5, output
+    assert "would have no effect, because this run sets it to " in output
+
+
 def test_a_variable_of_another_drill_in_a_file_gets_a_warning(project: FleetProject) -> None:
     project.write("shared.yml", "{victim: leader, colour: red}")
     code, output = plan(project, "d-rolling", "-e", "@shared.yml")

@@ -4,30 +4,15 @@ The broker ignores unknown keys, so without raftfleet's warning a misspelt key w
 default.
 """
 
-from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import cast
+from typing import NoReturn, cast
 
 import msgspec
 
-from raftfleet.errors import UsageError
 from raftfleet.inventory.yaml_loader import load_yaml, plain
 
-__all__ = ["UNKNOWN", "Key", "Value", "checked", "server_keys", "server_keys_data"]
-
-
-@cache
-def server_keys_data() -> dict[str, dict[str, object]]:
-    """Return the raw content of `server-keys.yml`, which maps dotted keys to their attributes."""
-    path = Path(__file__).with_name("server-keys.yml")
-    loaded = plain(load_yaml(path))
-    if not isinstance(loaded, dict) or not all(isinstance(v, dict) for v in loaded.values()):
-        raise UsageError(
-            f"{path}: must map keys to their attributes",
-            hint=_REINSTALL,
-        )
-    return {str(key): dict(value) for key, value in loaded.items()}
+__all__ = ["UNKNOWN", "Key", "Value", "checked", "server_keys"]
 
 
 type Value = str | int | float | bool | list[str] | dict[str, str]
@@ -36,10 +21,8 @@ type Value = str | int | float | bool | list[str] | dict[str, str]
 _MAXIMUM = {"port": 0xFFFF, "u16": 0xFFFF, "u32": 0xFFFF_FFFF, "u64": 2**63 - 1}
 _TEXTS = ("text", "directory", "file")
 _LISTS = ("texts", "directories")
-_REINSTALL = "this file is part of raftfleet; reinstall the package"
 UNKNOWN = "unknown"
 """The kind of a key that is not in the schema."""
-_KINDS = (*_MAXIMUM, *_TEXTS, *_LISTS, "bool", "float")
 
 
 class Key(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -71,21 +54,11 @@ class Key(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 @cache
 def server_keys() -> dict[str, Key]:
     """Return the schema of every server.toml key, by dotted name, in the file's order."""
-    keys = {}
-    for name, attributes in server_keys_data().items():
-        try:
-            key = msgspec.convert({"name": name, **attributes}, Key)
-        except msgspec.ValidationError as error:
-            raise UsageError(f"server-keys.yml: {name}: {error}", hint=_REINSTALL) from None
-        if key.kind not in _KINDS:
-            raise UsageError(f"server-keys.yml: {name}: unknown kind {key.kind!r}", hint=_REINSTALL)
-        keys[name] = key
-    return keys
-
-
-@dataclass(frozen=True, slots=True)
-class _InvalidValueError(Exception):
-    expected: str
+    schema = cast(
+        "dict[str, dict[str, object]]",
+        plain(load_yaml(Path(__file__).with_name("server-keys.yml"))),
+    )
+    return {name: msgspec.convert({"name": name, **schema[name]}, Key) for name in schema}
 
 
 def checked(key: Key, value: object) -> Value:
@@ -93,24 +66,26 @@ def checked(key: Key, value: object) -> Value:
 
     Raises `ValueError`, with a description of the valid values, if it is invalid.
     """
-    try:
-        return _checked(key, value)
-    except _InvalidValueError as error:
-        raise ValueError(f"must be {error.expected}, not {_shown(value)}") from None
-
-
-def _checked(key: Key, value: object) -> Value:
     if key.kind == UNKNOWN:
         return cast("Value", _any(value))
     if key.kind == "bool":
-        return _bool(value)
-    if key.kind == "float":
-        return _float(value)
+        return value if isinstance(value, bool) else _refuse(value, "true or false")
     if key.kind in _LISTS:
         return _list(key, value)
     if key.kind in _TEXTS:
         return _text(key, value)
-    return _integer(key, value)
+    is_number = isinstance(value, int | float) and not isinstance(value, bool)
+    if key.kind == "float":
+        return float(cast("float", value)) if is_number else _refuse(value, "a number")
+    least, most = (1 if key.kind == "port" else key.least), _MAXIMUM[key.kind]
+    if is_number and isinstance(value, int) and least <= value <= most:
+        return int(value)
+    noun = "a port" if key.kind == "port" else "a whole number"
+    return _refuse(value, f"{noun} from {least} to {most}")
+
+
+def _refuse(value: object, expected: str) -> NoReturn:
+    raise ValueError(f"must be {expected}, not {_shown(value)}")
 
 
 def _any(value: object) -> object:
@@ -119,49 +94,27 @@ def _any(value: object) -> object:
     if isinstance(value, list | tuple):
         return [*map(_any, value)]
     if not isinstance(value, str | int | float):
-        raise _InvalidValueError("a value that TOML can represent")
+        _refuse(value, "a value that TOML can represent")
     return value
-
-
-def _bool(value: object) -> bool:
-    if not isinstance(value, bool):
-        raise _InvalidValueError("true or false")
-    return value
-
-
-def _float(value: object) -> float:
-    if isinstance(value, bool) or not isinstance(value, int | float):
-        raise _InvalidValueError("a number")
-    return float(value)
-
-
-def _integer(key: Key, value: object) -> int:
-    least, most = (1 if key.kind == "port" else key.least), _MAXIMUM[key.kind]
-    noun = "a port" if key.kind == "port" else "a whole number"
-    if isinstance(value, bool) or not isinstance(value, int) or not least <= value <= most:
-        raise _InvalidValueError(f"{noun} from {least} to {most}")
-    return int(value)
 
 
 def _text(key: Key, value: object) -> str:
     if not isinstance(value, str):
-        raise _InvalidValueError("a string")
+        _refuse(value, "a string")
     if key.choices and value not in key.choices:
-        raise _InvalidValueError(f"one of {', '.join(key.choices)}")
+        _refuse(value, f"one of {', '.join(key.choices)}")
     if key.kind != "text" and not value:
-        raise _InvalidValueError("a path")
+        _refuse(value, "a path")
     return str(value)
 
 
 def _list(key: Key, value: object) -> list[str]:
     if not isinstance(value, list | tuple) or not all(isinstance(v, str) for v in value):
-        raise _InvalidValueError("a list of strings")
+        _refuse(value, "a list of strings")
     if any(v not in key.choices for v in value if key.choices):
-        raise _InvalidValueError(f"a list of {', '.join(key.choices)}")
+        _refuse(value, f"a list of {', '.join(key.choices)}")
     if key.kind == "directories" and not (value and all(value)):
-        raise _InvalidValueError(
-            "a list of at least one path (RobustMQ does not start with an empty list)"
-        )
+        _refuse(value, "a list of at least one path (RobustMQ does not start with an empty list)")
     return [str(v) for v in value]
 
 

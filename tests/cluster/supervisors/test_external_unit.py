@@ -2,6 +2,7 @@
 
 import os
 from itertools import count
+from types import SimpleNamespace
 
 import pytest
 
@@ -9,7 +10,8 @@ from raftfleet.cluster.hosts.host_clocks import HostClocks
 from raftfleet.cluster.hosts.host_shell import HostShell
 from raftfleet.cluster.process import node_process
 from raftfleet.cluster.supervisors import external_supervisor
-from raftfleet.errors import NodeError, TaskError
+from raftfleet.drills.preflight.stop_signal import require_stop_signal
+from raftfleet.errors import NodeError, TaskError, UsageError
 from raftfleet.journal import events as ev
 from raftfleet.testing.system import FakeSystem
 from raftfleet.transport import LocalOptions, make_transport
@@ -68,3 +70,25 @@ def test_a_start_outlasts_its_timeout_while_the_preparation_advances(
         with pytest.raises(NodeError, match="its ExecStartPre= command has not finished"):
             process.start(advances=advances)
     assert (next(calls), (tmp_path / "starts").read_text()) == (4 if finishes else 5, "\n")
+
+
+def test_stop_signal_is_accepted_only_if_the_unit_sends_it(tmp_path, monkeypatch):
+    shell = shell_with(
+        "case $* in *=KillSignal*) echo 2 ;; *) exit 1 ;; esac", tmp_path, monkeypatch
+    )
+    process = SimpleNamespace(shell=shell, supervisor=shell.supervisor)
+    cluster = SimpleNamespace(names=["n1"], process=lambda _: process)
+    control = SimpleNamespace(cluster=cluster, limit=None)
+    require_stop_signal(control, "INT")
+    with pytest.raises(UsageError, match=r"n1 is stopped by the unit db\.service, with SIGINT"):
+        require_stop_signal(control, "TERM")
+
+
+@pytest.mark.parametrize(("shown", "folder"), [("/srv", "/srv"), ("!/srv/a", "/srv/a"), ("", "")])
+def test_a_stopped_units_paths_are_relative_to_its_directory(tmp_path, monkeypatch, shown, folder):
+    systemctl = f"""case $* in
+      *=WorkingDirectory*) echo '{shown}' ;;
+      *=MainPID,*) printf '%s\\n' LoadState=loaded ActiveState=inactive MainPID=0 ;;
+    esac"""
+    reply = shell_with(systemctl, tmp_path, monkeypatch).ask("setup.sh", timeout=30)
+    assert reply.last("folder") == folder

@@ -6,9 +6,7 @@ from collections.abc import Callable, Iterator
 import pytest
 import yaml
 
-from raftfleet.errors import UsageError
 from raftfleet.products import product_file
-from raftfleet.products.robustmq import server_keys as keys
 from raftfleet.products.robustmq.server_keys import checked, server_keys
 
 # Options that the broker leaves out of its dump while they are empty.
@@ -110,19 +108,3 @@ def test_a_value_of_the_wrong_kind_is_refused(name: str, value: object, wanted: 
 def test_a_whole_number_will_do_for_a_float() -> None:
     key = server_keys()["mqtt_runtime.system_monitor.os_cpu_high_watermark"]
     assert repr(checked(key, 70)) == "70.0"
-
-
-@pytest.mark.parametrize(
-    ("attributes", "words"),
-    [
-        ({"kind": "port", "wirte": 1}, "http_port: .*wirte"),
-        ({"kind": "prot"}, "http_port: unknown kind 'prot'"),
-        ({}, "http_port: .*kind"),
-    ],
-)
-def test_a_mistake_in_the_list_of_keys_is_named(
-    monkeypatch: pytest.MonkeyPatch, attributes: dict[str, object], words: str
-) -> None:
-    monkeypatch.setattr(keys, "server_keys_data", lambda: {"http_port": attributes})
-    with pytest.raises(UsageError, match=words):
-        server_keys.__wrapped__()
