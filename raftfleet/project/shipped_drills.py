@@ -180,7 +180,7 @@ def full_run(rounds: int | None = None, given: Mapping[str, Any] = frozendict())
     `c-shutdown`, which leaves the cluster down. ``given`` holds the `-e` variables.
     """
 
-    def drill(name: str, analysis: str = "true", **variables: Any) -> Step:
+    def drill(name: str, analysis: str = "true", /, **variables: Any) -> Step:
         return Step(
             playbook_of(name), {"log_analysis": given.get("log_analysis", analysis), **variables}
         )
