@@ -138,6 +138,7 @@ class Participants(Participant):
 
     def __init__(self, participants: Iterable[Participant | None] = ()) -> None:
         self._all = list(filter(None, participants))
+        self._traffic: Traffic | None = None
 
     def append(self, participant: Participant) -> None:
         """Add a participant after the others."""
@@ -165,6 +166,7 @@ class Participants(Participant):
 
     def prepare(self, traffic: Traffic) -> None:
         """Attach each participant to the direct writes."""
+        self._traffic = traffic
         for each in self._all:
             each.prepare(traffic)
 
@@ -184,7 +186,8 @@ class Participants(Participant):
 
     def await_recovery(self, without: str = "") -> str:
         """Wait for each participant, and return the first message."""
-        return _first([each.await_recovery(without) for each in self._all])
+        with self._traffic.awaiting_clients() if self._traffic else nullcontext():
+            return _first([each.await_recovery(without) for each in self._all])
 
     def await_proxy_failover(self, proxy: str) -> str:
         """Wait for each participant, and return the first message."""

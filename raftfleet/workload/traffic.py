@@ -147,6 +147,7 @@ class Traffic:
         self._reader = Reader(system, serving, recorder, clock)
         self._gap_writes = GapWrites(recorder, clock)
         self._bursts = 0
+        self._awaits_clients = False
         self._failed: dict[str, str] = {}
         self._lock = threading.RLock()
         self._writers: list[NodeWriter] = []
@@ -267,8 +268,7 @@ class Traffic:
                 acts += [companion.end for companion in self.companions]
             parallel_map(lambda act: act(), acts)
             self._pace = pace
-            for notify in self.on_pause:
-                notify(pace in {None, Pace.STOP})
+            self._notify_clients()
             if pace not in {None, Pace.STOP} and pace is not None:
                 for companion in self.companions:
                     companion.begin()
@@ -278,6 +278,31 @@ class Traffic:
                 fastest = min(self._kinds, key=self._period)
                 writers = [writer for writer in self._writers if writer.kind == fastest]
                 self._gap_writes.begin(writers, self._period(fastest) / pace.value)
+
+    def _notify_clients(self) -> None:
+        is_paused = self._pace is None or (self._pace is Pace.STOP and not self._awaits_clients)
+        for notify in self.on_pause:
+            notify(is_paused)
+
+    @contextmanager
+    def awaiting_clients(self) -> Iterator[None]:
+        """Exempt the features' clients from `write_budget` during the block.
+
+        A pause would end the wait for a failing client, and so hide its outage. The client adds few
+        log entries meanwhile, because the wait ends when its writes succeed.
+        """
+        earlier = self._awaits_clients
+        self._exempt_clients(exempt=True)
+        try:
+            yield
+        finally:
+            self._exempt_clients(exempt=earlier)
+
+    def _exempt_clients(self, *, exempt: bool) -> None:
+        with self._lock:
+            self._awaits_clients = exempt
+            if self._pace is Pace.STOP:
+                self._notify_clients()
 
     def _period(self, kind: str) -> float:
         return len(self.vias) / self._rates.of(kind, self._kinds)

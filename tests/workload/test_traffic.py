@@ -16,6 +16,7 @@ from raftfleet.systems.protocol import Unknown, WriteOutcome
 from raftfleet.testing.system import FakeSystem, toy_node, toy_status
 from raftfleet.util.clock import SystemClock
 from raftfleet.workload.entry_budget import Pace
+from raftfleet.workload.participants import Participant, Participants
 from raftfleet.workload.rates import Rates
 from raftfleet.workload.read_back import ReadBack
 from raftfleet.workload.traffic import Traffic
@@ -301,6 +302,27 @@ def test_writers_slow_down_and_stop_when_a_node_misses_too_much() -> None:
     # A busy machine can make writers skip writes, but the slots of a pause must not count as skipped.
     started = {event.writer: event.t for event in scene.all(ev.WriterStarted)}
     assert all(event.intended >= started[event.writer] for event in scene.all(ev.WriteSkipped))
+
+
+def test_the_budget_pauses_no_client_whose_recovery_is_awaited() -> None:
+    scene, paused = Scene(Rates(entries=100)), list[bool]()
+
+    class Failing(Participant):
+        def await_recovery(self, without: str = "") -> str:
+            scene.recorder.record(ev.NodeFound(node=without, incarnation=None))
+            scene.log_of("n1", 200)
+            scene.until(lambda: paused[1:], "the direct writes stop")
+            return "paused" * paused[-1]
+
+    participants = Participants([Participants([Failing()])])
+    participants.prepare(scene.traffic)
+    scene.traffic.on_pause.append(paused.append)
+    scene.traffic.start()
+    scene.until(lambda: scene.traffic.budget._held, "the budget has seen the logs")
+    assert participants.await_recovery("n3") == ""
+    assert paused[-1]
+    assert participants.await_recovery("n3") == ""
+    scene.traffic.end()
 
 
 def test_nothing_is_written_during_a_pause(scene: Scene) -> None:
