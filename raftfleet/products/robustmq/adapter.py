@@ -69,6 +69,7 @@ class RobustMQ(System):
     vote_order = VOTE_ORDER
     stop_signal = "INT"
     snapshots_lose_data = True  # `empty-snapshot` in defects.yml, which no release has fixed
+    logs_when_idle = False
     messaging = LISTENERS
     writes_cover = "the meta service"
     why_lacking = frozendict({"timing": UNKNOWN})
