@@ -181,9 +181,8 @@ def full_run(rounds: int | None = None, given: Mapping[str, Any] = frozendict())
     """
 
     def drill(name: str, analysis: str = "true", /, **variables: Any) -> Step:
-        return Step(
-            playbook_of(name), {"log_analysis": given.get("log_analysis", analysis), **variables}
-        )
+        default = {} if "log_analysis" in given else {"log_analysis": analysis}
+        return Step(playbook_of(name), default | variables)
 
     more = {} if rounds is None else {"rounds": rounds}
     return [
