@@ -222,6 +222,8 @@ class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The ID of the node's replication history, for products whose indexes restart with each ID."""
     sees: tuple[str, ...] | None = None
     """The nodes that this node considers candidates for a failover."""
+    never_seen: bool = False
+    """Whether this node's settings keep it out of every node's ``sees``."""
     no_failover: str | None = None
     """The reason why automatic failover is disabled, if it is."""
     cannot_lead: str | None = None

@@ -71,6 +71,7 @@ def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
         and first.learners == other.learners
         and first.alarms == other.alarms
         and first.sees == other.sees
+        and first.never_seen == other.never_seen
         and first.no_failover == other.no_failover
         and first.cannot_lead == other.cannot_lead
         and first.witness == other.witness

@@ -134,7 +134,8 @@ def _unseen(
     candidates = {
         name
         for name in cluster_state.voting.intersection(nodes)
-        if not ((status := cluster_state.status(name, group)) and status.cannot_lead)
+        for status in [cluster_state.status(name, group)]
+        if not (status and (status.cannot_lead or status.never_seen))
     }
     for name in nodes:
         observation = cluster_state.node(name).groups.get(group)

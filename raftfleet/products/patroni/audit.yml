@@ -155,13 +155,9 @@ facts:
     about: Whether the node's tags keep it from becoming the synchronous standby, which is the only replica that `synchronous_mode` promotes.
     applies: status_page and (status_page.get('tags', {}).get('nosync') or status_page.get('tags', {}).get('sync_priority') == 0)
     value: dynamic.get('synchronous_mode') | string | lower in ['on', 'true', 'yes', '1']
-  outside_quorum:
-    about: Whether the node is never a voter of the mode `quorum`. It can replace no voter, but can still win a leader race against one.
-    applies: never_synchronous is false and dynamic.get('synchronous_mode') | string | lower == 'quorum'
-    value: not status_page.tags.get('nofailover') and status_page.tags.get('failover_priority', 1) | int > 0
   promotable:
     about: Whether the node is a replica that Patroni is allowed to promote.
-    value: not (leader or never_synchronous or state.cannot_lead and not outside_quorum)
+    value: not (leader or state.cannot_lead or never_synchronous)
   recreated_slots:
     about: The physical slots that Patroni creates on a new primary, for its members and from `slots`.
     once: true

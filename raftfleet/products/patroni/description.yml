@@ -226,9 +226,6 @@ status:
     'tagged nofailover' if (json.tags | default({})).nofailover | default(false)
     else 'tagged failover_priority 0' if (json.tags | default({})).nofailover is undefined
     and (json.tags | default({})).failover_priority | default(1) | int <= 0
-    else 'tagged nosync, in synchronous mode' if patroni_mode != 'asynchronous' and (json.tags | default({})).nosync | default(false)
-    else 'tagged sync_priority 0, in synchronous mode' if patroni_mode != 'asynchronous'
-    and (json.tags | default({})).nosync is undefined and (json.tags | default({})).sync_priority | default(1) | int <= 0
     else 'its watchdog does not work' if json.watchdog_failed | default(false) else none
   # In synchronous mode, only a replica that Patroni has confirmed as synchronous can be promoted. That takes about 7 s
   # after a failover: Patroni configures a synchronous standby in PostgreSQL, and records it in the DCS 2 s later. So
@@ -241,6 +238,7 @@ status:
                                    # or 0 while it waits for WAL that it does not receive
       sql: {file: scripts/synchronous_standby_since.sql}
   sees: "[] if status == 200 and json.dcs_last_seen <= standby.answer | int else none"
+  never_seen: (json.tags | default({})).nosync | default((json.tags | default({})).sync_priority | default(1) | int <= 0)
   delay: "[0, -(standby.answer | int)] | max if standby.answer is match('-?[0-9]+$') else none"
 
 progress:

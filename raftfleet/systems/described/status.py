@@ -161,6 +161,7 @@ class StatusView:
             learners=self._members.learners or None,
             history=result.text(part.history) or None,
             sees=None if sees is None else self._ids("sees", sees),
+            never_seen=bool(result.holds(part.never_seen)),
             no_failover=result.text(part.no_failover) or None,
             cannot_lead=cannot_lead,
             witness=is_delayed or bool(result.holds(part.witness)),

@@ -199,6 +199,12 @@ def test_a_follower_that_is_not_yet_a_failover_candidate_is_reported() -> None:
     assert disagreement(cluster_state(cluster.say("n1", sees=("n2",))), nodes=["n1", "n2"]) is None
 
 
+def test_a_follower_that_can_never_be_listed_as_a_candidate_is_not_awaited() -> None:
+    cluster = Story().running().say("n1", sees=()).say("n3", never_seen=True)
+    assert problems(cluster).startswith("Raft group data: n1 does not see n2 as")
+    assert problems(cluster.say("n1", sees=("n2",))) == ""
+
+
 def test_there_is_no_minority_without_a_majority() -> None:
     assert minority({"n1": 1, "n2": 2}) == ()
     assert minority({"n1": 1, "n2": 1}) == ()

@@ -212,20 +212,19 @@ def test_a_replica_rejects_writers_in_several_wordings(error: str, is_rejection:
 
 
 @pytest.mark.parametrize(
-    ("tags", "mode", "is_candidate"),
+    ("tags", "never_seen"),
     [
-        ({"nosync": True}, "synchronous", False),
-        ({"sync_priority": 0}, "strict", False),
-        ({"nosync": True}, "asynchronous", True),
-        ({"nosync": False}, "synchronous", True),
-        ({}, "synchronous", True),
+        ({"nosync": True}, True),
+        ({"sync_priority": 0}, True),
+        ({"nosync": False}, False),
+        ({}, False),
     ],
 )
 def test_a_replica_that_is_never_synchronous_is_not_awaited_as_a_candidate(
-    tags: dict[str, object], mode: str, *, is_candidate: bool
+    tags: dict[str, object], *, never_seen: bool
 ) -> None:
-    patroni, replica = system_named("patroni"), node("n1", patroni_mode=mode)
-    patroni.check([replica, node("n2", patroni_mode=mode)])
+    patroni = system_named("patroni")
+    patroni.check([node("n1"), node("n2")])
     page = json.dumps({"role": "replica", "timeline": 1, "tags": tags})
-    at = saying(replica, lambda query: page if isinstance(query, HttpQuery) else "0", 503)
-    assert (patroni.status(at, timeout=1)["patroni"].cannot_lead is None) is is_candidate
+    at = saying(node("n1"), lambda query: page if isinstance(query, HttpQuery) else "0", 503)
+    assert patroni.status(at, timeout=1)["patroni"].never_seen is never_seen

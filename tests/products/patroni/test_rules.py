@@ -715,14 +715,13 @@ def test_only_a_role_without_a_password_is_given_one(verifier: str | None, advic
     assert ("give the role a password" in fix) is (verifier is None)
 
 
-@pytest.mark.covers("never_synchronous", "outside_quorum")
+@pytest.mark.covers("never_synchronous")
 @pytest.mark.parametrize(
     ("tags", "mode", "expected"),
     [
         ({"nosync": True}, True, False),
         ({"sync_priority": 0}, "on", False),
         ({"nosync": True}, "quorum", True),
-        ({"nosync": True, "nofailover": True}, "quorum", False),
         ({"nosync": True}, None, True),
         ({}, True, True),
     ],
@@ -730,7 +729,7 @@ def test_only_a_role_without_a_password_is_given_one(verifier: str | None, advic
 def test_synchronous_mode_never_promotes_a_replica_with_nosync(tags, mode, expected: bool) -> None:
     replica = node(
         leader=False,
-        state={"cannot_lead": "tagged nosync" if tags and mode else None},
+        state={"cannot_lead": None},
         status_page=json.dumps({"tags": tags}),
         dynamic=Response(json.dumps({"synchronous_mode": mode}), 200, 0.0, 0.0),
     )

@@ -139,6 +139,8 @@ class StatusSection(Keys, heading="`status`"):
     """Whether the node votes without storing data. Drills do not write to it, read from it or wait for it to catch up."""
     sees = key(result)
     """The nodes that this node considers failover candidates. No fault is injected until the list contains all running followers."""
+    never_seen = key(result)
+    """Whether this node's settings keep it out of `sees`, so that drills do not wait for it to appear there."""
     no_failover = key(result)
     """The reason why no failover would happen: `'paused' if json.pause else none`. Drills then inject no fault, unless another node reports no such reason."""
     cannot_lead = key(result)
