@@ -14,12 +14,12 @@ echo alive
 pid=$(behind "$life_pid")
 program=$(readlink "/proc/$pid/exe")
 if [ -n "$compares" ] && [ -z "$container$manifest" ] && [ -n "$program" ]; then
-  if grep -qxE "$interpreters" "/proc/$pid/comm"; then # the checksum of an interpreter does not identify the product
+  next=${program% (deleted)}
+  if printf '%s\n' "${next##*/}" | grep -qxE "$interpreters"; then # the checksum of an interpreter does not identify the product
     find "/proc/$pid/fd" -lname '*.jar (deleted)' -printf 'replaced %l\n' | sed 's/ (deleted)$//; q'
     [ -n "$named" ] || exit 0
   else
     # The old file can have been renamed, or the start command can name a link.
-    next=${program% (deleted)}
     case $manual_program in */*)
       file=$(cd "$manual_folder" && realpath -m -- "$manual_program") && [ "$(head -c 2 -- "$file")" != '#!' ] && next=$file ;;
     esac 2>/dev/null

@@ -17,7 +17,7 @@ __all__ = ["RaftWipe"]
 
 
 class RaftWipe(RaftModule):
-    """Delete the data of stopped nodes. Only directories that raftfleet created are emptied.
+    """Delete the data of stopped nodes. Of a deployed node, only directories that raftfleet created are emptied.
 
     The module refuses to wipe a running node, or a member that could not rejoin without its data.
     After all nodes are wiped, the next start creates a new cluster. Nodes of etcd and RobustMQ that

@@ -106,6 +106,18 @@ def test_a_replaced_binary_differs_until_the_node_restarts(bench: Bench, is_rena
     assert builds.checksums == {"n1": file_digest(node.binary)}
 
 
+def test_an_interpreter_has_no_checksum_but_its_jars_are_compared(bench: Bench) -> None:
+    node = Checkout(bench, "etcd", opens="server.jar")
+    node.binary.rename(node.folder / "java")
+    node.binary.symlink_to("java")
+    (jar := node.folder / "server.jar").touch()
+    node.start()
+    builds = node.builds()
+    assert (builds.differences(), builds.checksums) == ([], {})
+    jar.unlink()
+    assert builds.differences() == [f"n1: {jar} was replaced after the node started"]
+
+
 @pytest.mark.parametrize("product", OF_THE_NODE)
 def test_a_wipe_deletes_only_the_products_files(bench: Bench, product: str) -> None:
     node = Checkout(bench, product)
