@@ -4,10 +4,11 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, cast
 
-from raftfleet.playbook import Playbook, has_template
+from raftfleet.playbook import has_template
 from raftfleet.shipped import shipped
 lazy from raftfleet.drills.declaration import Declaration
 lazy from raftfleet.inventory import Host, Inventory
+lazy from raftfleet.playbook import Playbook
 lazy from raftfleet.playbook.syntax.model import Play
 
 __all__ = [

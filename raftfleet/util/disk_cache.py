@@ -7,6 +7,7 @@ import sys
 import tempfile
 import zlib
 from contextlib import suppress
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
 
@@ -57,6 +58,11 @@ class DiskCache:
                 path.unlink(missing_ok=True)
                 path.hardlink_to(file.name)
 
+    @cached_property
+    def _version(self) -> bytes:
+        versions = ascii((sys.version, self._versions)).encode()
+        return hashlib.sha256(self._producer.read_bytes() + versions).digest()
+
     def _path(self, key: str) -> Path:
-        inputs = self._producer.read_bytes() + ascii((sys.version, self._versions, key)).encode()
+        inputs = self._version + ascii(key).encode()
         return cache_directory().absolute() / "compiled" / hashlib.sha256(inputs).hexdigest()

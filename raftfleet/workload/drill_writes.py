@@ -17,9 +17,9 @@ lazy from raftfleet.domain.cluster.cluster_state import ClusterState
 lazy from raftfleet.journal import Recorder
 
 from .participants import Participants, Producer
-from .traffic import Traffic
 lazy from .load.plan import Address
 lazy from .rates import Rates
+lazy from .traffic import Traffic
 lazy from .verification import Verification
 
 __all__ = ["DrillWrites"]

@@ -15,8 +15,8 @@ from raftfleet.workload.participants import Participant
 lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
 
-from .domain import unavailability
 from .events import AddressesHeld, PathAwaited, PathFound
+lazy from .domain import unavailability
 
 __all__ = ["PathRun"]
 

@@ -4,6 +4,7 @@ import logging
 import os
 import time
 from collections.abc import Callable, Iterator
+from importlib import import_module
 lazy from pathlib import Path
 
 from raftfleet.errors import RaftfleetError, UsageError
@@ -16,7 +17,13 @@ from raftfleet.util.messages import say, warn
 lazy from raftfleet.domain.audit import Audit
 lazy from raftfleet.domain.export_options import ExportOptions
 lazy from raftfleet.journal import Journal, Recorder
-lazy from raftfleet.journal.events import ClusterDescribed, DrillStarted, Event
+lazy from raftfleet.journal.events import (
+    ClusterDescribed,
+    DrillEnded,
+    DrillStarted,
+    Event,
+    PeriodShortened,
+)
 lazy from raftfleet.judge.history import history_path
 lazy from raftfleet.judge.metrics import (
     Live,
@@ -40,6 +47,7 @@ lazy from raftfleet.judge.metrics.run_samples import cluster_name, cluster_of, s
 lazy from raftfleet.judge.metrics.state import run_time, single_run
 lazy from raftfleet.judge.metrics.textfile import exported_history, write_audit, write_shared
 lazy from raftfleet.judge.report import junit_xml
+lazy from raftfleet.judge.report.feature_report import feature_reports
 lazy from raftfleet.judge.report.junit import series_junit_xml
 lazy from raftfleet.judge.report.page import all_runs_page, run_page, series_page
 lazy from raftfleet.judge.verdict import Judgement
@@ -96,6 +104,8 @@ class Exports:
         """When a drill starts, export its Prometheus counters in a background thread."""
         if isinstance(event, DrillStarted) and (described := recorder.cluster_state.cluster):
             self._starting.start(self._start_counters, described, event.drill)
+        elif isinstance(event, PeriodShortened | DrillEnded):  # no more latencies are measured
+            self._starting.start(_attempt, _import_reports)
 
     def _start_counters(self, described: ClusterDescribed, drill: str) -> None:
         cluster = cluster_name(described)
@@ -236,6 +246,15 @@ class Exports:
 
     def _now(self) -> MetricValues:
         return self._live.metric_values() if self._live else MetricValues()
+
+
+def _import_reports() -> None:
+    """Import the modules for the end of the run, while the drill is waiting for its hosts."""
+    feature_reports()
+    for name in ("page", "summary_json", "verdict_screen"):
+        import_module(f"raftfleet.judge.report.{name}")
+    for name in ("raftfleet.judge.results.history", "prometheus_client"):
+        import_module(name)
 
 
 def _request_verdicts(judgement: Judgement, journal: Journal) -> RequestVerdicts:
