@@ -22,7 +22,6 @@ from jinja2.sandbox import SandboxedEnvironment
 from jinja2.utils import missing
 from jinja2.visitor import NodeTransformer
 
-from raftfleet import __version__
 from raftfleet.errors import RaftfleetError
 from raftfleet.inventory.yaml_loader import MarkedStr, read_text
 from raftfleet.util.disk_cache import DiskCache
@@ -123,7 +122,7 @@ _COMPILING = threading.RLock()
 _CACHED = 4096
 # The generated code depends on which filters and tests receive the context.
 _WITH_CONTEXT = (n for n, f in (*FILTERS.items(), *TESTS.items()) if hasattr(f, "jinja_pass_arg"))
-_CODE = DiskCache(__file__, __version__, jinja2.__version__, *_WITH_CONTEXT)
+_CODE = DiskCache(__file__, jinja2.__version__, *_WITH_CONTEXT)
 _BITWISE = frozenset({"__and__", "__lshift__", "__or__", "__rshift__", "__xor__"})
 _HANDLE_UNDEFINED = frozenset(
     {"d", "default", "defined", "mandatory", "ternary", "type_debug", "undefined"}
