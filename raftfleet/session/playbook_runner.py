@@ -10,7 +10,6 @@ import msgspec
 from raftfleet.drills.extension import DrillExtension, DrillTarget
 from raftfleet.errors import ExitCode, RaftfleetError, UsageError, worst
 from raftfleet.journal.error_events import as_event
-from raftfleet.playbook import Engine, FactCache, Playbook, undefined
 from raftfleet.project.playbook_kinds import acts_on_cluster, is_drill, is_shipped
 from raftfleet.project.shipped_drills import BuildUse, Step
 from raftfleet.util.debug_log import internal_error_text
@@ -19,6 +18,7 @@ lazy from raftfleet.drills.preflight.before_drill import failed_start
 lazy from raftfleet.drills.preflight.build import require_build
 lazy from raftfleet.inventory import Inventory
 lazy from raftfleet.modules.prompt import PromptOptions, ask, has_terminal
+lazy from raftfleet.playbook import Engine, FactCache, Playbook, undefined
 lazy from raftfleet.workload.residual_keys import residue_warning
 
 from .template_view import current_view

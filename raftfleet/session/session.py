@@ -40,8 +40,6 @@ from raftfleet.journal.old_formats import FORMAT
 from raftfleet.journal.run_folder import recorded_position
 from raftfleet.judge.results.exports import Exports, write_junit
 from raftfleet.judge.results.outcome import RunResult, finish, write_results
-from raftfleet.playbook import FactCache, Options, Playbook, PlayExtension, index_of_start_playbook
-from raftfleet.playbook.syntax.problems import raise_together
 from raftfleet.playbook.templating.other_functions import close_ansible_fallback
 from raftfleet.project.fleet import Fleet
 from raftfleet.project.options import PROJECT, RunOptions
@@ -67,7 +65,15 @@ lazy from raftfleet.drills.preflight.build import require_build, steps_for_build
 lazy from raftfleet.inventory import Host
 lazy from raftfleet.judge.verdict import Judgement, judge
 lazy from raftfleet.judge.verdict.certain import certain_violations, is_unproven
+lazy from raftfleet.playbook import (
+    FactCache,
+    Options,
+    Playbook,
+    PlayExtension,
+    index_of_start_playbook,
+)
 lazy from raftfleet.playbook.module import Module
+lazy from raftfleet.playbook.syntax.problems import raise_together
 lazy from raftfleet.project.accepted_failures import record_accepted_failures
 lazy from raftfleet.systems import Node
 
@@ -76,7 +82,6 @@ from .connections import Connections
 from .ctrl_c import SignalHandler
 from .event_log import log_event
 from .playbook_runner import PlaybookRunner
-from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
 from .preflight import Preflight
 from .related import RelatedClusters
 from .variable_checks import check_variables, cluster_settings, misnamed_limits, refuse_overridden
@@ -84,6 +89,7 @@ lazy from .consent import RunConsent
 lazy from .disruptions import declared_disruptions, is_disruptive, predicted_disruptions
 lazy from .feature_run import FeatureRuns, RunContext
 lazy from .history_marker import HistoryRun
+lazy from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
 
 __all__ = ["Session"]
 
@@ -426,8 +432,9 @@ class Session:
             self.signals,
             self.recorder,
             self.clock,
-            certain_violations,
-            is_unproven,
+            # These import all checks on their first call, which an audit never makes.
+            lambda journal, lines: certain_violations(journal, lines),  # noqa: PLW0108
+            lambda journal, check: is_unproven(journal, check),  # noqa: PLW0108
             self.limits,
         )
         features = FeatureRuns(context)
