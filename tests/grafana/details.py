@@ -146,15 +146,19 @@ def messages() -> Iterator[Builder[Panel]]:
 def latency() -> Iterator[Builder[Panel]]:
     """Yield the panels of the row "Writes"."""
     by, series = "drill, endpoint", "{{drill}} {{endpoint}}"
-    seconds = peak("raftfleet_latency_seconds", f"{by}, phase, statistic", DRILL)
+    during, medians = (
+        peak("raftfleet_latency_seconds", f"{by}, phase, statistic", f"{DRILL},{shown}")
+        for shown in ('phase="during"', 'phase!="during",statistic="p50"')
+    )
     yield lines(
         "Write latency",
-        "Latency before, during and after a fault, for direct writes and each client endpoint. A p99 needs 100 writes. The dashed line is the drill's limit for the p99.",
+        "Latency during a fault, and the median before and after it, for direct writes and each client endpoint. A p99 needs 100 writes. The dashed line is the drill's limit for the p99.",
         {
-            f"{series} {{{{phase}}}} {{{{statistic}}}}": seconds,
+            f"{series} during {{{{statistic}}}}": during,
+            f"{series} {{{{phase}}}} p50": medians,
             "{{drill}} limit": peak("raftfleet_latency_budget_seconds", "drill", DRILL),
         },
-        size=(24, 8),
+        size=(24, 10),
         dashed=".* limit",
     )
     yield lines(

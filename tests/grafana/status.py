@@ -143,7 +143,7 @@ def clusters(title: str, height: int, *, only_selected: bool = False) -> Builder
         columns.append(_rank())
     return rows(
         title,
-        "The worst result among the latest runs of a cluster's drills. A timing is that of the slowest drill, unless another drill exceeds its limit. The app outage is the longest time without a write of your application (lower bound). Grey means unknown. A pass is unverified if no write was checked for loss. Green states and the limits need the rules in alerts.yml.",
+        "The worst result among the latest runs of a cluster's drills. A timing is that of the slowest drill, unless another drill exceeds its limit. A failover that was not observed throughout is shown with its lower bound. The app outage is the longest time without a write of your application (lower bound). Grey means unknown. A pass is unverified if no write was checked for loss. Green states and the limits need the rules in alerts.yml.",
         columns,
         order=() if only_selected else ("rank", "cluster"),
         size=(24, height),
