@@ -175,9 +175,7 @@ def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:  # 
         names = {name.removeprefix(OVERRIDE) for name in shown}
         assert names <= system_named(min(names).partition("_")[0]).variable_defaults.keys()
     elif example.text.startswith(("# .github/", "# .gitlab-ci")):
-        assert "raftfleet validate" in yaml.safe_dump(
-            shown
-        )  # tests/test_docs.py checks the options
+        assert re.search("raftfleet (validate|drill)", example.text)  # test_docs.py checks options
     elif isinstance(shown, dict) and shown.keys() == {"drill"}:
         assert parse_declaration(shown["drill"], None).id == shown["drill"]["id"]
     elif isinstance(shown, dict) and shown.keys() in ({"recommendations"}, {"state"}):

@@ -176,6 +176,8 @@ def assert_same_samples(shown: Outputs, drill, run) -> None:
     for measure in {"failover", "exit"} & {sample.measure for sample in run.samples}:
         slowest = max(sample.hi for sample in run.samples if sample.measure == measure)
         is_whole = not any(f.unobserved or f.outcome != "elected" for f in drill.failovers)
+        if measure == "exit":  # an exit during a start is not comparable, so it is no sample
+            is_whole &= not any(exit_.late for exit_ in drill.exits)
         assert slowest == json_interval(drill.timings[measure].bounds)[1] or not is_whole
     exported = {(*s.labels[-2:], s.value) for s in shown.metric("drill_run_timing_seconds")}
     if not shown.result.drills[1:]:

@@ -106,7 +106,7 @@ def result_rows(summary: VerdictSummary) -> list[ResultRow]:
         *(row for report in feature_reports() for row in report.rows(whole)),
         *_load(summary),
         loss_row(whole),
-        *analysis_rows(summary.analyses),
+        *analysis_rows(summary.analyses if summary.drills[1:] else ()),
     ]
     answers.sort(key=lambda row: row.place)
     answers += limit_rows(whole.limits)

@@ -44,7 +44,11 @@ def analyse_nodes(window: DrillFacts) -> Iterator[NodeAnalysis]:
             node,
             errors=sum(tally.count for tally in tallies if tally.level == "ERROR"),
             warnings=sum(tally.count for tally in tallies if tally.level == "WARN"),
-            unexplained=sum(lines.count for lines in unexplained if lines.tally.node == node),
+            unexplained=sum(
+                lines.count
+                for lines in unexplained
+                if lines.tally.node == node and lines.tally.level in {"ERROR", "WARN"}
+            ),
             is_complete=bool(events) and not any(isinstance(e, ev.LogMissing) for e in events),
             cpu=cpu.get(node),
             missing_peers=peers.get(node),

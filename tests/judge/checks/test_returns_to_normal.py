@@ -5,7 +5,7 @@ from msgspec.structs import replace
 
 from raftfleet.domain.values import MissingKeys
 from raftfleet.journal import events as ev
-from raftfleet.judge.report.verdict_lines import result_rows
+from raftfleet.judge.report.verdict_logs import analysis_rows
 from raftfleet.judge.verdict import Severity, judge
 from raftfleet.systems.log_rules import load_log_rules
 from raftfleet.systems.log_tally import Line, tally
@@ -73,7 +73,9 @@ def test_an_error_between_two_drills_fails_the_second() -> None:
 
 
 def rows(journal, label):
-    return [row.text for row in result_rows(judge(journal).summary) if row.about == label]
+    return [
+        row.text for row in analysis_rows(judge(journal).summary.analyses) if row.about == label
+    ]
 
 
 def test_each_node_has_a_line_with_its_counts_over_all_drills() -> None:
