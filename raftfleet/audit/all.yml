@@ -8,7 +8,7 @@
 # - Entering a unit's mounts needs root and a shell. In a unit with its own root directory, shared libraries are not examined, and start
 #   scripts, a JVM and changes since the start are unchecked.
 # - An expired certificate that only clients use refuses no drill if none is connected, or if the node has served it since its start.
-# - `pending-changes` does not compare the log levels of etcd, Kafka and Vault. `cloned-host` ignores a machine ID from a container's
+# - `pending-changes` does not compare the log levels of some products. `cloned-host` ignores a machine ID from a container's
 #   image.
 # - `accounts-differ` is unchecked if salted hashes differ or a variable hides a password, but `--strict` does not fail for that.
 # - The progress of a stop needs root, or sudo for the node's user. With `hidepid`, its diagnosis needs root or the Unix group in

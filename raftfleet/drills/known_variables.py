@@ -11,7 +11,7 @@ from raftfleet.features import declarations
 from raftfleet.systems import DEFAULT
 
 # fmt: off
-CLUSTER: Final = {
+CLUSTER: Final[dict[str, tuple[str, str]]] = {
     "raft_system": (f"`{DEFAULT}`", "The product: the name of a built-in adapter or description, the name of a file `systems/NAME.yml` next to the inventory, or an inline description."),
     "raft_cluster": ("the inventory group's name", "The cluster's name for `--cluster`, reports and metrics. Each cluster needs a unique name. See docs/guides/clusters.md."),
     "raft_group": ("`raft`", "The inventory group of the selected cluster, for `hosts:` in playbooks. `--cluster` sets it. `-e raft_group=GROUP` selects a cluster by its inventory group instead of its name."),
@@ -35,13 +35,13 @@ CLUSTER: Final = {
 }
 """The cluster and its nodes"""
 
-LOGS: Final = {
+LOGS: Final[dict[str, tuple[str, str]]] = {
     "raft_harmless_log_lines": ("", "A list of regular expressions for log messages that drills ignore. They take precedence over the product's log rules. See docs/concepts/verdicts.md."),
     "raft_log_max_size": ("`16MB`", "The maximum size of the new log lines that a drill copies from each node. A larger log loses its middle, which counts as missing evidence."),
 }
 """Node logs"""
 
-SUPERVISION: Final = {
+SUPERVISION: Final[dict[str, tuple[str, str]]] = {
     "raft_service": ("", "The systemd unit of an externally managed node. Enable the unit, because systemd discards the exit status of a disabled unit."),
     "raft_container": ("", "The node's podman, Docker or Compose container. If a unit runs the container, set `raft_service` too. See docs/guides/supervisors.md."),
     "raft_container_engine": ("detected", "`podman` or `docker`."),
@@ -53,10 +53,10 @@ SUPERVISION: Final = {
 }
 """Starting and stopping nodes"""
 
-CLIENTS: Final = {name: text for feature in declarations() for name, text in feature.variables.items()}
+CLIENTS: Final[dict[str, tuple[str, str]]] = {name: text for feature in declarations() for name, text in feature.variables.items()}
 """Clients and probes"""
 
-LIMITS: Final = {
+LIMITS: Final[dict[str, tuple[str, str]]] = {
     "max_failover": ("the expected range", "The maximum time until a new leader is elected, such as `40s`. Do not set it for a product without a leader."),
     "max_outage": ("derived from the timeouts", "The maximum time without an acknowledged write (RTO). It must be at least 0.25 s."),
     "max_exit": ("the product's limit", "The maximum time that each node takes to exit after a request to shut down, such as `2s` or `50ms`."),
@@ -75,7 +75,7 @@ LIMITS: Final = {
 A drill that exceeds a limit fails. See docs/guides/limits.md.
 """
 
-WORKLOAD: Final = {
+WORKLOAD: Final[dict[str, tuple[str, str]]] = {
     "write_rate": ("`10`", "The writes per second, through all nodes together. See docs/guides/load.md."),
     "create_rate": ("`2`", "How many of the writes per second create a new key. The others overwrite keys."),
     "write_value_size": ("a few bytes", "The size of each overwritten value, up to `1MiB`. Some products accept less."),

@@ -118,7 +118,7 @@ class DryRunCluster:
         self.refused: TaskError | None = None
         self.steps: list[PlanStep] = []
         self.hazards = hazards or DryRunHazards()
-        self.supervision = DryRunSupervision(self)
+        self.supervision: DryRunSupervision = DryRunSupervision(self)
         self._votes = system.votes(self.nodes[0])
         self._led: dict[str, str] = {}
         timing = system.timing.elections(self.nodes[0]) if system.timing else None
