@@ -41,6 +41,7 @@ __all__ = ["Traffic"]
 
 _CHECK_INTERVAL = 0.2
 _COUNT_INTERVAL = 0.02
+_AHEAD_IF_BUSY = 0.1
 _REMOVE_ATTEMPTS = 3
 _LONGEST_NAME = 60
 """Maximum bytes of a node name within a key. Some products limit keys to 128 characters."""
@@ -351,8 +352,10 @@ class Traffic:
         """Send an extra write of the most frequent kind, and the first write of any other kind."""
         frequent = min(self._kinds, key=self._period)
         for writer in self._writers:
-            if writer.via in vias and writer.is_idle:
-                writer.write_extra(0.0 if writer.kind == frequent else math.inf)
+            if writer.via in vias:
+                # A write that a failover has dropped stays in flight until its timeout.
+                pause = 0.0 if writer.is_idle else _AHEAD_IF_BUSY
+                writer.write_extra(pause if writer.kind == frequent else math.inf)
 
     def _nodes_below(self, each: int, before: Mapping[str, int], node: str | None) -> list[str]:
         counts = self.acknowledged()
