@@ -82,7 +82,7 @@ WORKLOAD: Final[dict[str, tuple[str, str]]] = {
     "write_key_count": ("`16`, or `256` with the load generator", "The keys that are overwritten in turn through each node, up to 100000. A key has at most one write in flight, so very few keys limit the rate."),
     "write_budget": ("half of the retained Raft log", "The number of log entries that a node is allowed to miss while it is down. Writers pause near this number, so that the node can catch up without a snapshot."),
     "keep_data": ("`false`", "Whether to keep the drill's keys, topics and queues, whose names begin with `raftfleet-`."),
-    "raft_observation_period": ("the longest expected failover", "How long a drill without `watch:` observes the cluster after its last fault. In `build-check`, it applies to `restart-durability`, and the default is 30 s."),
+    "raft_observation_period": ("at most the longest expected failover", "How long a drill without `watch:` observes the cluster after its tasks. In `build-check`, it applies to `restart-durability`, and the default is 30 s."),
     "also_expects": ("", "The checks that every drill has to pass in addition to those under its `expects:`."),
     "log_analysis": ("`true` in `drill full`", "Whether a drill expects `returns-to-normal` and forbids `cache-agrees`, if the product's log rules are complete. With `final`, as in the last drill of `full`, it also expects `no-busy-loop`, and observes the cluster for 30 s."),
     "known_defects": ("the product's, if the drill expects `returns-to-normal`", "The defects that are not regressions: rules in the product's `logs.yml`, `stale-cache` and `exit-during-start`. They fail a drill, but are reported last and do not trigger `--fail-fast`."),
