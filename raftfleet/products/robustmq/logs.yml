@@ -197,3 +197,8 @@
   levels: [WARN, ERROR]
   message: 'channel closed|was cancelled|Failed to stop the acceptor thread|core_result=Err\(Stopped\)'
   during: away
+- name: state-query-abandoned
+  judge: benign
+  message: 'with_raft_state: to-Raft tx send error'
+  during: away
+  why: a request for the Raft state was cancelled while the starting node was busy, for example with a snapshot
