@@ -6,7 +6,7 @@
 
   function draw(svg) {
     const what = svg.node().dataset.what;
-    const width = svg.node().parentElement.clientWidth - 34;
+    const width = Math.max(svg.node().parentElement.clientWidth - 34, 3 * LEFT);
     const runs = series.runs.filter((run) => run[what])
       .sort((a, b) => (a[what][1] ?? Infinity) - (b[what][1] ?? Infinity) || a[what][0] - b[what][0]);
     const limits = series.limits.filter((limit) => limit.what === what);
