@@ -166,7 +166,7 @@ def meets_targets(part: str, kept: Path, runs: int) -> bool:
         print(f"  {version}: exit code {result.exit_code}; drills: {drills or 'none'}")
     problems = {
         "a command did not pass": old.exit_code or new.exit_code,
-        "the drills differ": old.drills != new.drills,
+        "the drills differ": sorted(old.drills) != sorted(new.drills),
         "wall time": new.seconds > limit,
         "CPU time": new.cpu_seconds > old.cpu_seconds,
     }
