@@ -12,6 +12,7 @@ from raftfleet.drills.preflight.build import steps_for_build
 from raftfleet.errors import ExitCode
 from raftfleet.project.shipped_drills import BuildUse, steps_of
 from raftfleet.systems import system_named
+from tests.systems.described.examples import node
 
 INVENTORY = "raft: {vars: {raft_system: robustmq}, hosts: {n1: {ansible_connection: local, raft_node_id: 1, raft_address: 127.0.0.1}}}"
 CHECK = ["drill", "build-check", "-i", "hosts.yml"]
@@ -56,3 +57,12 @@ def test_hand_started_nodes_are_compared_after_their_clean_start() -> None:
         ("start", None),
         ("b-rejoin", BuildUse.REQUIRES),
     ]
+
+
+def test_a_named_binary_is_compared_before_any_data_is_deleted(tmp_path: Path) -> None:
+    (binary := tmp_path / "broker-server").write_bytes(Path("/bin/true").read_bytes())
+    binary.chmod(0o755)
+    nodes = (node("n1", robustmq_binary=str(binary), raft_node_id=1),)
+    fleet = SimpleNamespace(externally_managed=True, nodes=nodes, system=system_named("robustmq"))
+    first, *_ = steps_for_build(fleet, steps_of(["build-check"], None, clean=True))
+    assert (first.path.stem, first.build) == ("clean", BuildUse.REQUIRES)

@@ -16,14 +16,14 @@ __all__ = ["require_build", "steps_for_build"]
 def steps_for_build(fleet: Fleet, steps: Sequence[Step]) -> Sequence[Step]:
     """Return the steps, without the deployment if there is nothing to deploy.
 
-    In that case, the hosts are compared with the inventory before any data is deleted. Externally
-    managed nodes are compared after their clean start instead, which runs the binary that is installed
-    now. Raises `UsageError` if the inventory names an invalid binary.
+    In that case, the hosts are compared with the inventory before any data is deleted. If it names
+    no binary for externally managed nodes, they are compared after their clean start, which runs the
+    binary that is installed now. Raises `UsageError` if the inventory names an invalid binary.
     """
     if _can_deploy(fleet) or all(step.build is not BuildUse.DEPLOYS for step in steps):
         return steps
     kept = [step for step in steps if step.build is not BuildUse.DEPLOYS]
-    index = 2 if fleet.externally_managed else 0
+    index = 2 if fleet.externally_managed and not _names_binary(fleet) else 0
     kept[index] = replace(kept[index], build=BuildUse.REQUIRES)
     return kept
 
@@ -35,10 +35,10 @@ def require_build(fleet: Fleet, control: Control) -> None:
     control.cluster.settings.compare()  # its warnings name the settings that differ
     if fleet.externally_managed:
         hint = "restart the nodes on that build with `raftfleet down` and `raftfleet up`"
-        if not any(wipe_obstacle(fleet.system, node) for node in fleet.nodes):
-            hint += ", or add `--clean`, which also DELETES THE NODES' DATA"
-        if any(named_binary(fleet.system, node, is_external=True) for node in fleet.nodes):
+        if _names_binary(fleet):
             hint = f"install the inventory's binary on the hosts, and {hint}"
+        elif not any(wipe_obstacle(fleet.system, node) for node in fleet.nodes):
+            hint += ", or add `--clean`, which also DELETES THE NODES' DATA"
     elif _can_deploy(fleet):
         hint = (
             "add `--clean`, which deploys that build and DELETES THE NODES' DATA. To keep the data, "
@@ -52,6 +52,10 @@ def require_build(fleet: Fleet, control: Control) -> None:
         problem = "the nodes do not run the current build"
     heading = f"`build-check` did not start, because {problem}:"
     raise TaskError("\n  ".join([heading, *differences]), hint=hint)
+
+
+def _names_binary(fleet: Fleet) -> bool:
+    return any(named_binary(fleet.system, node, is_external=True) for node in fleet.nodes)
 
 
 def _can_deploy(fleet: Fleet) -> bool:
