@@ -94,8 +94,12 @@ discovery:
     mutual: environment.PATRONI_RESTAPI_VERIFY_CLIENT | default(config.restapi.verify_client) == 'required'
     etcd: config.etcd3 | default(config.etcd)
     etcd_hosts: environment.PATRONI_ETCD3_HOSTS | default(environment.PATRONI_ETCD_HOSTS) | default(etcd.hosts)
+    consul: environment.PATRONI_CONSUL_HOST | default(environment.PATRONI_CONSUL_URL) | default(config.consul.host) | default(config.consul.url)
+    zookeeper: environment.PATRONI_ZOOKEEPER_HOSTS | default(config.zookeeper.hosts)
+    other_store: "consul ~ ' :8500' if consul is defined else ':8500' if config.consul is defined else zookeeper ~ ' :2181'"
     raft_self: environment.PATRONI_RAFT_SELF_ADDR | default(config.raft.self_addr)
     raft_partners: environment.PATRONI_RAFT_PARTNER_ADDRS | default(config.raft.partner_addrs) | default('')
+    store: raft_self | default(etcd_hosts) | default(etcd.host) | default(etcd.url) | default(other_store)
   files: >-
     ([] if path is undefined else [path] if path is search('[.]ya?ml$') else [path ~ '/*.y*ml'])
     + ([data_dir ~ '/postmaster.pid'] if data_dir is defined else [])
@@ -114,7 +118,8 @@ discovery:
   patroni_user: process_user if process_user is match('[1-9]\d*$') and environment.HOME is not search('postgres|pgsql') else none
   patroni_psql: config.postgresql.bin_dir ~ '/psql' if config.postgresql.bin_dir is match('/') else none
   patroni_raft_members: (raft_self ~ ' ' ~ raft_partners) | regex_findall('[\w.:-]+]?:\d+') | unique | list | length or none
-  patroni_store_port: (raft_self | default(etcd_hosts) | default(etcd.host) | default(etcd.url) | string | regex_findall(':(\d+)(?![\d:\]])'))[0] | int
+  patroni_store_port: (store | string | regex_findall(':(\d+)(?![\d:\]])'))[0] | int
+  patroni_store_peer_port: 8300 if consul is defined or config.consul is defined else 2888 if zookeeper is defined else none
   patroni_logs: "[folder, environment.PATRONI_LOG_DIR | default(config.log.dir) ~ '/patroni.log'] | path_join"
   tls:
     ports: "['api'] if certificate else []"

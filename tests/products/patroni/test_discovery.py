@@ -64,3 +64,21 @@ def test_the_built_in_raft_needs_a_majority_of_its_members(
     variables = discovered(config, **{f"PATRONI_RAFT_{k}": v for k, v in environment.items()})
     assert system_named("patroni").votes(node("n1", **variables)).to_go_on(nodes) == needed
     assert variables["patroni_store_port"] == (2379 if "etcd" in config else 2221)
+
+
+@pytest.mark.parametrize(
+    ("config", "environment", "ports"),
+    [
+        ("consul: {host: 'c1:8501'}", {}, (8501, 8300)),
+        ("consul: {url: 'https://consul.example'}", {}, (8500, 8300)),
+        ("consul: {register_service: true}", {}, (8500, 8300)),
+        ("", {"PATRONI_CONSUL_HOST": "127.0.0.1:8600"}, (8600, 8300)),
+        ("zookeeper: {hosts: ['z1:2182', 'z2:2182']}", {}, (2182, 2888)),
+        ("", {"PATRONI_ZOOKEEPER_HOSTS": "'z1','z2'"}, (2181, 2888)),
+        ("etcd3: {host: 'e1:2479'}", {}, (2479, None)),
+        ("", {}, (None, None)),
+    ],
+)
+def test_the_ports_of_each_dcs_are_found(config, environment, ports) -> None:
+    variables = discovered(config, **environment)
+    assert (variables.get("patroni_store_port"), variables.get("patroni_store_peer_port")) == ports
