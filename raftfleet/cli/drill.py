@@ -110,7 +110,7 @@ def command(
     resets a host needs --allow, or a confirmation at the terminal. --plan shows the risks.
 
     Ctrl-C undoes the faults before raftfleet exits. If raftfleet is killed, each host undoes them
-    after 15 s. To undo them immediately, run `raftfleet heal`.
+    by itself. To undo them immediately, run `raftfleet heal`.
     """
     if listing:
         return list_drills(shared)
