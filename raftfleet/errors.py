@@ -76,7 +76,7 @@ class ExitCode(enum.IntEnum):
     """The exit codes of raftfleet.
 
     Attributes:
-        PASSED: The command succeeded. Every drill has the verdict PASS.
+        PASSED: The command succeeded. Every drill has the verdict PASS, or an accepted failure.
         TASK_FAILED: A task or another operation on a host failed, or raftfleet refused to act, for
             example because another controller holds the cluster lock.
         DRILL_FAILED: A drill has the verdict FAIL: a check found a violation, or a limit was
@@ -86,7 +86,8 @@ class ExitCode(enum.IntEnum):
         USAGE: The command line, the inventory or another input is invalid, or a sandbox cannot be
             created on this machine.
         INCONCLUSIVE: A drill has the verdict INCONCLUSIVE: its fault had too little effect, or too
-            little was observed. The verdict names the missing evidence.
+            little was observed. The verdict names the missing evidence. An incomplete audit has
+            this code too.
         INTERRUPTED: raftfleet received SIGINT (Ctrl-C), SIGTERM or SIGHUP, or a run's terminal or
             output pipe was closed.
         DEFECT: raftfleet has an internal error. Please report it with the run directory.

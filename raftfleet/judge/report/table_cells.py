@@ -1,6 +1,7 @@
 """A drill's row in the tables of the terminal, HTML, Markdown, JUnit and `validate`."""
 
 import math
+from collections.abc import Callable
 
 from raftfleet.domain.drill_names import listed_name
 from raftfleet.domain.values import Interval
@@ -20,15 +21,17 @@ def table_cells(drill: DrillSummary) -> dict[str, str]:
     """Return a drill's row in the terminal's table, which has only room for upper bounds."""
     cells, slowest = _cells(drill), drill.slowest
     if slowest and slowest.elected and not (slowest.unobserved or drill.only_handovers):
-        cells["failover"] = duration_range(_upper_bound(drill.timings["failover"].bounds))
+        cells["failover"] = _upper_bound(drill.timings["failover"].bounds, duration_range)
     exit_ = None if drill.unclean or drill.damaged else drill.timings.get("exit")
     if exit_ and not exit_.bounds.imprecise:
-        cells["exits"] = precise_range(_upper_bound(exit_.bounds))
+        cells["exits"] = _upper_bound(exit_.bounds, precise_range)
     return cells
 
 
-def _upper_bound(bounds: Interval) -> Interval:
-    return Interval(bounds.hi, bounds.hi) if math.isfinite(bounds.hi) else bounds
+def _upper_bound(bounds: Interval, format_range: Callable[[Interval], str]) -> str:
+    """Format the upper bound, rounded up, or the whole range if it has none."""
+    upper = Interval(0.0, bounds.hi) if math.isfinite(bounds.hi) else bounds
+    return format_range(upper).removeprefix("< ")
 
 
 def _cells(drill: DrillSummary) -> dict[str, str]:

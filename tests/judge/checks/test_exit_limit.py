@@ -82,7 +82,7 @@ def test_the_table_does_not_call_a_kill_a_clean_exit() -> None:
 def test_the_slowest_node_is_shown_without_a_limit(tmp_path: Path) -> None:
     journal = rolling(Story().running().drill("exits-graceful"))
     assert not exit_row(journal).is_unremarkable
-    assert table_cells(judge(journal).summary.whole)["exits"] == "1.50 s"
+    assert table_cells(judge(journal).summary.whole)["exits"] == "1.51 s"
     attempt = attempt_result(journal, Attempt(run="run"))
     assert (list(attempt.exits), figures(attempt)[3]) == (["n3", "n2"], "1.49-1.51 s")
     folder = tmp_path / "20260101T000000Z-d-rolling-0000"
@@ -103,7 +103,7 @@ def test_a_percentile_of_repeated_runs_can_be_limited(limit: int, checks: list[s
 def test_an_exit_during_a_start_is_shown_but_not_limited() -> None:
     story = limited(1).stop("n2", took=0.25).spawn("n2").let(0.5).stop("n2", took=4.1).start("n2")
     journal = story.end().journal()
-    assert table_cells(judge(journal).summary.whole)["exits"] == "4.10 s"
+    assert table_cells(judge(journal).summary.whole)["exits"] == "4.11 s"
     assert exit_row(journal).text == (
         "2 clean exits (n2 4.09-4.11 s), the slowest during a start; "
         "your limit of 1 s is met (it does not apply to a node that is starting)"

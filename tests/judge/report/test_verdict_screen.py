@@ -204,9 +204,9 @@ def test_several_drills_have_a_row_each_and_the_worst_of_all_below(show: Show) -
     screen = show(story.end(), height=40)
     rows = [line.split() for line in table_of(screen)]
     assert " ".join(rows[0]) == "drill target verdict failover expected outage lost exits"
-    assert rows[1][:7] == ["first", "leader", "n1", "pass", "5.0", "s", "yes"]
+    assert rows[1][:7] == ["first", "leader", "n1", "pass", "5.1", "s", "yes"]
     assert rows[1][-3:] == ["none", "201", "ms"]
-    assert rows[2][:7] == ["second", "leader", "n2", "pass", "6.0", "s", "yes"]
+    assert rows[2][:7] == ["second", "leader", "n2", "pass", "6.1", "s", "yes"]
     assert rows[2][-4:-2] == ["no", "writes"], "a drill without writes cannot have lost any"
     assert "n2 -> n3 (group data, fault: stop, drill: second)" in answer(screen, "failover")
 
