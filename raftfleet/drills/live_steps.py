@@ -262,7 +262,10 @@ class LiveSteps:
         period = self._actions.period(self.drill, now, has_outside_timers=has_timers)
         with self._tolerating_denial():
             is_early = writes.observe_for(
-                seconds, elapsed=now - period.since, until_agreement=period.ends_early
+                seconds,
+                elapsed=now - period.since,
+                until_agreement=period.ends_early,
+                is_ready=self._actions.all_serve_reads,
             )
             if is_early and period.ends_early:
                 shorter = period_after_restarts(seconds)

@@ -56,20 +56,29 @@ class Actions:
         self._modules: dict[int, str] = {}
         self._last = -math.inf
         self._has_other_faults = False
+        self._is_readable: dict[str, bool] = {}
 
     def note(self, event: ev.Event) -> None:
         """Take note of an event of the drill."""
-        if event.high_volume:
+        if isinstance(event, ev.ReadEnded):
+            self._is_readable[event.via] = not event.reason
+        elif event.high_volume:
             return
-        if isinstance(event, ev.TaskStarted):
+        elif isinstance(event, ev.TaskStarted):
             self._modules[event.task] = event.module.rpartition(".")[2]
         elif isinstance(event, ev.TaskResult) and event.status != "skipped":
             if (module := self._modules.get(event.task)) not in _PASSIVE:
                 self._acted(event, is_restart=module in _RESTARTING)
         elif isinstance(event, ev.NodeStarted | ev.NodeReady | ev.AfterStartEnded):
             self._acted(event, is_restart=True)
+            if isinstance(event, ev.NodeStarted) and event.node in self._is_readable:
+                self._is_readable[event.node] = False
         elif isinstance(event, ev.FaultUndone | ev.MemberChanged | ev.OperationEnded):
             self._acted(event, is_restart=False)
+
+    def all_serve_reads(self) -> bool:
+        """Return whether each node's latest read succeeded. A node can catch up before it serves any."""
+        return all(self._is_readable.copy().values())
 
     def _acted(self, event: ev.Event, *, is_restart: bool) -> None:
         self._last = max(self._last, event.t)

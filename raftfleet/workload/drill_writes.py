@@ -168,21 +168,27 @@ class DrillWrites:
             self._waits.ready()
 
     def observe_for(
-        self, seconds: float, *, elapsed: float = 0.0, until_agreement: bool = False
+        self,
+        seconds: float,
+        *,
+        elapsed: float = 0.0,
+        until_agreement: bool = False,
+        is_ready: Callable[[], bool] = lambda: True,
     ) -> bool:
         """Keep the workload running for ``seconds``, to reveal delayed effects of the faults.
 
         The period is extended by a few seconds if a live node has acknowledged too few writes in it.
         If an outage begins in it, it is extended until writes resume or the wait times out.
 
-        If writes succeed, the ``elapsed`` seconds since the last fault count towards the period, and
-        with ``until_agreement`` it ends as soon as all nodes agree. Returns whether it ended early.
+        If writes succeed and ``is_ready`` returns true, the ``elapsed`` seconds since the last fault
+        count towards the period, and with ``until_agreement`` it ends as soon as all nodes agree.
+        Returns whether it ended early.
         """
         before = self.traffic.acknowledged() if self.traffic else {}
         began = self._cluster.clock.monotonic()
 
         def is_over(state: ClusterState) -> bool:
-            if self.traffic and self.traffic.acknowledged() == before:
+            if not is_ready() or (self.traffic and self.traffic.acknowledged() == before):
                 return False
             if until_agreement:
                 return not (state.faults or disagreement(state, nodes=self._cluster.names))

@@ -73,6 +73,15 @@ def test_a_drill_that_measures_the_recovered_cluster_keeps_its_period(settings) 
     assert period(RESTART, replace(DRILL, **settings)) == ObservationPeriod(20)
 
 
+def test_a_node_that_has_caught_up_also_has_to_serve_reads() -> None:
+    actions = Actions()
+    actions.note(ev.ReadEnded(via="n1", sent=1, reason="503 no responders"))
+    actions.note(ev.ReadEnded(via="n2", sent=2))
+    assert not actions.all_serve_reads()
+    actions.note(ev.ReadEnded(via="n1", sent=3))
+    assert actions.all_serve_reads()
+
+
 def test_an_explicit_period_begins_after_the_tasks() -> None:
     assert period(RESTART, replace(DRILL, watch=3)) == ObservationPeriod(NOW)
 
