@@ -28,7 +28,7 @@ def _selected(window: DrillFacts) -> dict[str, bool]:
         if drill.standard and standard.applies(window)
     }
     selected |= dict.fromkeys((*drill.expects, *drill.forbids), True)
-    if "returns-to-normal" in selected and cpu_at_rest(window):
+    if "returns-to-normal" in selected and cpu_at_rest(window).keys() == window.after.nodes.keys():
         selected.setdefault("no-busy-loop", False)
     for name in SAFETY:
         # An observed restore is allowed to lose the writes that followed its backup.

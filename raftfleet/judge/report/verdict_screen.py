@@ -134,6 +134,8 @@ def show_verdict_screen(
     several = len(summary.drills) > 1
     notable = [row for row in result_rows(summary) if not row.is_unremarkable]
     answers = [*_with_few_per_label(notable)]
+    if several:  # this screen has room for the reasons
+        answers = [row._replace(brief="") if row.about == UNKNOWN else row for row in answers]
     run = run_argument(folder, summary.argv)
     details = runnable("`raftfleet report --details`", summary.argv, run).strip("`")
     if (
