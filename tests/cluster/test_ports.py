@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from raftfleet.cluster.process.ports import holders, look
+from raftfleet.cluster.process.ports import holders, look, used_by_connections
 from raftfleet.domain.values import Port
 from raftfleet.testing.running_cluster import free_ports
 from tests.cluster.bench import Bench, until
@@ -83,6 +83,27 @@ def test_a_connection_is_no_listener(bench: Bench) -> None:
         port = Port("outgoing", client.getsockname()[1])
         assert look(bench.shell(), [port]).missing == (port,)
         client.close()
+
+
+def test_a_connection_to_itself_occupies_a_port(bench: Bench) -> None:
+    with socket.socket() as client:
+        client.bind(("127.0.0.1", 0))
+        port = Port("http", client.getsockname()[1])
+        assert used_by_connections(bench.shell(), [port]) == []
+        client.connect(client.getsockname())
+    with pytest.raises(OSError, match="in use"):
+        socket.create_server(("127.0.0.1", port.number))
+    assert used_by_connections(bench.shell(), [port]) == [port.number]
+
+
+def test_an_accepted_connection_occupies_no_port(bench: Bench) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        port = Port("http", server.getsockname()[1])
+        with socket.create_connection(server.getsockname()):
+            assert used_by_connections(bench.shell(), [port]) == []
+            server.accept()[0].close()
+    assert used_by_connections(bench.shell(), [port]) == []
+    socket.create_server(("127.0.0.1", port.number)).close()
 
 
 def test_a_port_somebody_else_holds_is_not_the_nodes(

@@ -2,6 +2,7 @@
 
 import os
 import socket
+import struct
 import subprocess
 import sys
 import threading
@@ -24,13 +25,14 @@ from raftfleet.journal.events import (
     NodeReady,
     NodeStarted,
     StatusSeen,
+    WaitBegan,
     WaitEnded,
 )
 from raftfleet.journal.fold import fold
 from raftfleet.systems.protocol import AccessError, Node
 from raftfleet.testing.journal import Story
 from raftfleet.testing.running_cluster import free_ports
-from raftfleet.testing.system import FakeSystem, toy_status
+from raftfleet.testing.system import FakeSystem, toy_node, toy_status
 from tests.cluster.bench import Bench, until
 lazy from raftfleet.cluster import Cluster
 
@@ -64,6 +66,23 @@ def test_a_node_is_up_without_the_ports_of_processes_beside_it(bench: Bench) -> 
     cluster = bench.cluster(WithWatcher(), bench.nodes(1))
     assert cluster.start(["n1"]) == ("n1",)
     assert bench.all(NodeReady)[-1].listening == ("status",)
+
+
+def test_a_start_waits_for_a_connection_that_has_the_nodes_port(bench: Bench) -> None:
+    client = socket.socket()
+    client.bind(("127.0.0.1", 0))
+    client.connect(client.getsockname())
+    client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    node = toy_node("n1", 1, bench.folder / "n1", client.getsockname()[1])
+    cluster = bench.cluster(FakeSystem(), [node])
+
+    def release(event) -> None:
+        if isinstance(event, WaitBegan) and "outgoing connection" in event.what:
+            client.close()
+
+    bench.recorder.subscribe(release)
+    with client:
+        assert cluster.start(["n1"]) == ("n1",)
 
 
 def test_a_node_that_was_only_launched_is_waited_for_later(bench: Bench) -> None:

@@ -8,10 +8,11 @@ lazy from raftfleet.domain.values import Port
 
 from .processes import Process, process_in
 
-__all__ = ["PortStatus", "holders", "look"]
+__all__ = ["PortStatus", "holders", "look", "used_by_connections"]
 
 _TIMEOUT = 10.0
 _HOLDERS = 30.0
+_FIRST_EPHEMERAL = 32768
 
 
 class PortStatus(Record, frozen=True):
@@ -61,6 +62,19 @@ def _port_status(reply: Reply, ports: Sequence[Port]) -> PortStatus:
     unexpected = tuple(sorted(listening - {port.number for port in ports}))
     process = process_in(reply, alive=alive)
     return PortStatus(process, tuple(held), foreign, tuple(missing), reply.sent, unexpected)
+
+
+def used_by_connections(shell: HostShell, ports: Iterable[Port]) -> list[int]:
+    """Return the ports that a stopped node could not bind, because outgoing connections use them.
+
+    Linux takes their source ports from the ephemeral range. A poll of a closed port in that range
+    can even connect to itself.
+    """
+    exposed = {p.number for p in ports if p.protocol == "tcp" and p.number >= _FIRST_EPHEMERAL}
+    if not exposed:
+        return []
+    reply = shell.ask("outgoing.sh", *(f"{number:04X}" for number in exposed), timeout=_TIMEOUT)
+    return sorted(int(digits, 16) for digits in reply.all("outgoing"))
 
 
 def holders(shell: HostShell, foreign: dict[Port, tuple[str, ...]]) -> list[str]:

@@ -18,13 +18,13 @@ from raftfleet.util.background import Background
 from raftfleet.util.clock import Clock, Deadline
 from raftfleet.util.reasons import LAST_LINES
 from raftfleet.util.record import Record
-from raftfleet.util.waiting import sleep
+from raftfleet.util.waiting import sleep, wait_until
 lazy from raftfleet.cluster.awaited_nodes import AwaitedNodes
 lazy from raftfleet.cluster.recovery.deadline import RecoveryDeadline
 lazy from raftfleet.journal import Recorder
 lazy from raftfleet.systems.protocol import System
 
-from .ports import holders, look
+from .ports import holders, look, used_by_connections
 from .processes import ExitRecord, Process, latest_process
 lazy from .after_start import AfterStartSteps
 lazy from .node_process import NodeProcess
@@ -213,6 +213,8 @@ def _without_role(cluster_state: ClusterState, node: str) -> str:
 _CHECK_EVERY = 0.1
 _WATCH_EVERY = 0.5
 _JOIN = 15.0
+_TIME_WAIT = 62.0
+"""The seconds for which a closed connection keeps its source port, with a margin."""
 _QUORUM_WAIT = 1.0
 """The seconds to wait for a node that has no quorum before the next node is started."""
 
@@ -327,6 +329,7 @@ class Starter:
         """Start a node and do not wait; return False when it was running already."""
         self._launching = (process.name,)
         try:
+            self._await_free_ports(process)
             with self._around_launch(process.name):
                 started = process.start(begins=begins, advances=advances)
         finally:
@@ -338,6 +341,19 @@ class Starter:
                 process, self._system, self._recorder, self._steps, self._clock
             )
         return started
+
+    def _await_free_ports(self, process: NodeProcess) -> None:
+        """Wait until no connection has a node's port. It can be raftfleet's own, and fail the start."""
+        ports = self._system.ports(process.shell.node)
+
+        def are_free() -> bool:
+            return not used_by_connections(process.shell, ports)
+
+        with suppress(RaftfleetError):  # the start reports it
+            if used := ", ".join(map(str, used_by_connections(process.shell, ports))):
+                what = f"an outgoing connection to release port {used} of {process.name}"
+                with self._recorder.waiting(what, _TIME_WAIT) as wait:
+                    wait.met = bool(wait_until(are_free, _TIME_WAIT, _WATCH_EVERY, self._clock))
 
     def _is_up(self, name: str) -> bool:
         node = self._recorder.cluster_state.node(name)

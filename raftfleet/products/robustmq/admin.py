@@ -115,6 +115,8 @@ class Admin:
         self._at = at
         self._clock = clock
         self._login = Login(at, user, password, clock)
+        self.has_grpc_status = False
+        """Whether the node has ever reported its status on its gRPC port."""
 
     # --- reading -----------------------------------------------------------------------------
 

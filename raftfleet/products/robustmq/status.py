@@ -15,7 +15,7 @@ from functools import lru_cache
 import msgspec
 
 from raftfleet.domain.values import GroupStatus, Role
-from raftfleet.systems.protocol import Access, AccessError, Answer, CounterName
+from raftfleet.systems.protocol import Access, AccessError, Answer, CounterName, UnsentError
 from raftfleet.systems.queries import HttpQuery, Response
 from raftfleet.util.waiting import sleep
 
@@ -99,9 +99,15 @@ def read_status(at: Access, admin: Admin, *, timeout: float) -> dict[str, GroupS
     """
     until = time.monotonic() + timeout
     try:
-        return cluster_status(at, timeout=timeout)
+        status = cluster_status(at, timeout=timeout)
     except AccessError as error:
+        # The node is down. Polls of its HTTP port could occupy that port, which is an ephemeral one.
+        if isinstance(error, UnsentError) and admin.has_grpc_status:
+            raise
         first = error
+    else:
+        admin.has_grpc_status = True
+        return status
     try:
         return _without_cluster_status(at, admin, first, until)
     except AccessError as error:

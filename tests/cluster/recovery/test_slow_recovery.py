@@ -81,7 +81,7 @@ def await_start(cluster, monkeypatch, launch=lambda **_: True):
             return not self.unmet
 
     monkeypatch.setattr(start, "Readiness", Readiness)
-    cluster.system.answers_alone = True
+    cluster.system.answers_alone, cluster.system.ports = True, lambda _: ()
     steps = SimpleNamespace(request=str, untried=lambda _: False)
     starter = start.Starter(
         cluster.system, cluster.recorder, cluster.clock, list, steps, cluster.awaited_nodes

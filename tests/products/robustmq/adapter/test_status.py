@@ -18,7 +18,7 @@ from raftfleet.products.robustmq.status import (
     read_status,
 )
 from raftfleet.systems import AccessError
-from raftfleet.systems.protocol import Answer
+from raftfleet.systems.protocol import Answer, UnsentError
 from raftfleet.systems.queries import Response
 lazy from raftfleet.testing.recorded_access import RecordedAccess
 lazy from tests.products.robustmq.adapter.conftest import MakeNode
@@ -262,6 +262,18 @@ def test_the_error_for_a_dead_node_covers_every_source(ask: Ask) -> None:
         AccessError, match=r"connection to grpc refused; reading .*: connection to http"
     ):
         ask(1, {})
+
+
+def test_the_http_port_of_a_stopped_node_is_not_polled(
+    make_node: MakeNode, recorded_answer: Recorded
+) -> None:
+    responses = [recorded_answer("cluster-status-n1.json"), UnsentError("connection refused")]
+    at = Mock(node=make_node(1), **{"request.side_effect": responses})
+    client = admin(at)
+    read_status(at, client, timeout=5)
+    with pytest.raises(UnsentError):
+        read_status(at, client, timeout=5)
+    assert [call.args[0] for call in at.request.call_args_list] == ["grpc", "grpc"]
 
 
 def test_the_fallback_uses_only_the_time_that_is_left(
