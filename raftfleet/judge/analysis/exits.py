@@ -53,6 +53,7 @@ class Exit(Record, frozen=True):
         late: The signal arrived during startup, so the exit is allowed to be late.
         hint: How to obtain the missing evidence.
         unfinished: The process kept running, but its shutdown was still making progress.
+        is_failed_start: The signal arrived during startup, and the startup then failed.
     """
 
     node: str
@@ -67,6 +68,7 @@ class Exit(Record, frozen=True):
     at: Interval | None = None
     hint: str = ""
     unfinished: bool = False
+    is_failed_start: bool = False
 
     @property
     def cause(self) -> str:
@@ -206,6 +208,7 @@ def _ended(
         late=late,
         at=event.at,
         hint=hint,
+        is_failed_start=case.is_failed_start(),
     )
 
 
@@ -301,7 +304,7 @@ class _Case(Record, frozen=True):
             return _Class(
                 ExitClass.UNKNOWN, "the adapter defines no log line that proves a graceful shutdown"
             )
-        if status is None:
+        if status is None and (silent or not self._may_force):  # otherwise no status would excuse it
             return _Class(
                 ExitClass.UNKNOWN, f"{status_text}, and its log shows no complete shutdown"
             )
@@ -309,8 +312,16 @@ class _Case(Record, frozen=True):
             return _Class(ExitClass.UNKNOWN, f"{status_text}, and {SILENT}", HINT_SILENT)
         missing_marker = next(name for name in self._wanted if name not in self._markers())
         kind = ExitClass.FORCED if self._may_force else ExitClass.CRASHED
-        text = f"{describe_status(status)}, but its log does not contain {self.cluster.markers[missing_marker]!r}"
-        return _Class(kind, text)
+        text = f"its log does not contain {self.cluster.markers[missing_marker]!r}"
+        return _Class(kind, text if status is None else f"{describe_status(status)}, but {text}")
+
+    def is_failed_start(self) -> bool:
+        """Return whether a starting node has handled the signal, but then exited with an error."""
+        if not self.late or self.event.status is not None:
+            return self.late and self.event.status == 1
+        watchdog = (self.cluster and self.cluster.watchdog) or math.inf
+        is_early = self.latency is not None and self.latency.hi < watchdog
+        return is_early and self._markers() & {*_SHUTDOWN_LINES, "forced"} == {_SHUTDOWN_LINES[0]}
 
     def _proves(self, status: int | None, *, contradicts: bool) -> bool:
         """Return whether the exit status alone proves a graceful shutdown.

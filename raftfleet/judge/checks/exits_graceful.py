@@ -12,7 +12,8 @@ The user's `max_exit` replaces the product's time limit for each node. It applie
 does not list this check under `expects:`.
 
 If a node is stopped during its start and exits with status 1, `known_defects` and `accepted_defects`
-refer to the violation as `exit-during-start`.
+refer to the violation as `exit-during-start`. If the status is unknown, as for a node that was started
+by hand, that applies to a shutdown that began and ended early.
 """
 
 import math
@@ -171,8 +172,8 @@ def _exit(exit_: Exit, watchdog: float | None) -> Iterator[Finding]:
         # The crash of a node that has just been removed does not affect the cluster.
         removed = exit_.process.ended_by_removal
         severity = Severity.WARNING if removed else Severity.VIOLATION
-        is_failed_start = exit_.late and (exit_.kind, exit_.status) == (ExitClass.CRASHED, 1)
-        defect = "exit-during-start" if is_failed_start else ""
+        is_known = exit_.is_failed_start and (exit_.kind is ExitClass.CRASHED or not exit_.status)
+        defect = "exit-during-start" if is_known else ""
         yield Finding("exits-graceful", severity, text, exit_.node, t=t, hint=hint, rule=defect)
 
 

@@ -135,6 +135,22 @@ def test_only_status_1_during_a_start_is_a_known_defect(is_starting, status, def
     assert known_defects(story.end().journal()) == {defect}
 
 
+@pytest.mark.parametrize(
+    ("is_starting", "lines", "defect"),
+    [
+        (True, ["shutdown_requested"], "exit-during-start"),
+        (True, [], ""),
+        (True, ["shutdown_requested", "forced"], ""),
+        (False, ["shutdown_requested"], ""),
+    ],
+)
+def test_an_incomplete_shutdown_fails_without_an_exit_status(is_starting, lines, defect) -> None:
+    story = Story().running().drill("exits-graceful", known_defects=("exit-during-start",))
+    story.stop("n2").spawn("n2") if is_starting else story.stop("n2").start("n2")
+    story.let(0.5).stop("n2", status=None, lines=lines).start("n2")
+    assert known_defects(story.end().journal()) == {defect}
+
+
 @pytest.mark.parametrize("is_shortened", [True, False])
 def test_a_drill_whose_period_was_shortened_needs_no_time_at_rest(*, is_shortened: bool) -> None:
     story = drill().stop("n2").start("n2").let(1)
