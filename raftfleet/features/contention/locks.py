@@ -22,6 +22,8 @@ lazy from raftfleet.util.clock import Clock
 __all__ = ["LastingLease", "Lock", "LockRequests"]
 
 _TIMEOUT: Final = 3.0
+_TAKE_TIMEOUT: Final = 2.0
+"""A failover can drop the request, and the end of a short drill then waits for this timeout."""
 
 
 class LockRequests:
@@ -68,7 +70,8 @@ class LockRequests:
 
     def _ask(self, kind: str, via: str, lock: str, holder: int) -> str:
         at, sent = self._accesses[via], self._clock.monotonic()
-        outcome, reason = _outcome_of(self._kinds[kind](at, lock, holder, timeout=_TIMEOUT))
+        timeout = _TAKE_TIMEOUT if kind == "take" else _TIMEOUT
+        outcome, reason = _outcome_of(self._kinds[kind](at, lock, holder, timeout=timeout))
         self._recorder.record(
             ev.SharedLockUsed(
                 via=via,
