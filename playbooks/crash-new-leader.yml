@@ -4,7 +4,7 @@
 #
 # A three-node cluster has no quorum until the first node is restarted. No acknowledged write may be lost.
 #
-#   -e victim="leader of offset_0"   kill the leaders of this Raft group (default: leader)
+#   -e "victim='leader of offset_0'"  kill the leaders of this Raft group (default: leader)
 - name: "Crash of a new leader: kill {{ victim }}, then its successor right after its election"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

@@ -5,7 +5,7 @@
 # Such a restart looks like a successful failover, although no failover was exercised. This drill demonstrates the
 # difference. If an election happens before the leader is back, the verdict is inconclusive.
 #
-#   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+#   -e "victim='leader of offset_0'"  target the leader of this Raft group (default: leader)
 #   -e stop_signal=TERM              signal that stops a node: INT or TERM, see `raft_stop` (default: auto)
 #   -e stop_grace=25                 seconds that a node is given to exit (default: 25)
 - name: "Fast restart: stop {{ victim }} and restart it immediately"

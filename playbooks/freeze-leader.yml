@@ -4,7 +4,7 @@
 #
 # The leader's connections stay open, as they do when a virtual machine is suspended or a disk hangs.
 #
-#   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+#   -e "victim='leader of offset_0'"  target the leader of this Raft group (default: leader)
 #   -e seconds=40                    duration of the fault in seconds (default: until another leader is elected)
 - name: "Pause leader: pause {{ victim }} until another node is elected"
   hosts: "{{ raft_group | default('raft') }}"

@@ -4,7 +4,7 @@
 #
 # The process keeps running. A leader that still sends heartbeats while its disk hangs stalls all writes.
 #
-#   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+#   -e "victim='leader of offset_0'"  target the leader of this Raft group (default: leader)
 #   -e seconds=40                    duration of the fault in seconds (default: until another leader is elected)
 - name: "Hanging disk: block the disk syncs of {{ victim }} until another node is elected"
   hosts: "{{ raft_group | default('raft') }}"

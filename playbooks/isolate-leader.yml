@@ -4,7 +4,7 @@
 #
 # The old leader can consider itself leader for some time. It must not acknowledge writes that are later lost.
 #
-#   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+#   -e "victim='leader of offset_0'"  target the leader of this Raft group (default: leader)
 - name: "Isolate leader: partition {{ victim }} until another node is elected"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

@@ -3,7 +3,7 @@
 # Risk (medium): partitions the leader; writes can stall throughout.
 #
 #   -e direction=in                  the leader's traffic to drop: in or out (default: out)
-#   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+#   -e "victim='leader of offset_0'"  target the leader of this Raft group (default: leader)
 - name: "One-way partition: drop the {{ direction }}bound traffic of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

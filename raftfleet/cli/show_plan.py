@@ -41,7 +41,7 @@ def show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> 
             click.echo("\n".join([*summary_lines(plans), *audit_lines(audit)]))
             show_notes()
             click.echo(
-                "Nothing was changed. Omit --plan to run it, or add -v to see every command."
+                "Nothing was changed. Omit --plan to run it, or add -v to see every step."
             )
             printed += _finding_lines(audit)
         drills = [*map(plan_json, plans)]
