@@ -304,7 +304,8 @@ class _Case(Record, frozen=True):
             return _Class(
                 ExitClass.UNKNOWN, "the adapter defines no log line that proves a graceful shutdown"
             )
-        if status is None and (silent or not self._may_force):  # otherwise no status would excuse it
+        # If the product can force an exit, no status would make up for a missing line.
+        if status is None and (silent or not self._may_force):
             return _Class(
                 ExitClass.UNKNOWN, f"{status_text}, and its log shows no complete shutdown"
             )

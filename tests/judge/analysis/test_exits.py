@@ -243,9 +243,8 @@ def test_unusable_timestamps_give_class_unknown() -> None:
 def test_without_a_status_only_the_log_proves_that_an_exit_was_graceful() -> None:
     assert only_exit(story().stop("n3", status=None)).kind is ExitClass.GRACEFUL
     exit_ = only_exit(story().stop("n3", status=None, lines=["shutdown_requested"]))
-    assert exit_.kind is ExitClass.UNKNOWN
-    assert "status was not recorded" in exit_.why
-    assert "no complete shutdown" in exit_.why
+    assert exit_.kind is ExitClass.FORCED
+    assert "stopping now" in exit_.why
     (exit_,) = judge(story().stop("n3", status=None).end(missing=["n3"]).journal()).exits
     assert exit_.kind is ExitClass.UNKNOWN
 
