@@ -40,9 +40,7 @@ def show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> 
         else:
             click.echo("\n".join([*summary_lines(plans), *audit_lines(audit)]))
             show_notes()
-            click.echo(
-                "Nothing was changed. Omit --plan to run it, or add -v to see every step."
-            )
+            click.echo("Nothing was changed. Omit --plan to run it, or add -v to see every step.")
             printed += _finding_lines(audit)
         drills = [*map(plan_json, plans)]
         print_json({"drills": drills, "allow": risks, "notes": printed, "exit_code": code})
