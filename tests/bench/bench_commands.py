@@ -38,7 +38,7 @@ lazy from tests.real_broker.checkout import HOME, maintainers_machine
 
 from .bench_drill import empty_etcd, print_header, print_row, recovery_seconds
 from .bench_state import running, timed
-from .released import versions
+from .released import REPOSITORY, versions
 
 RELEASE_1_5, RELEASE_1_6 = "ef7c4de0b", "20672c361"
 MAX_RATIOS = {"audit": 1.0, "redis": 0.75, "patroni": 0.75, "robustmq": 0.72}
@@ -47,6 +47,8 @@ MAX_CRASH_SECONDS = 4.0
 VALIDATE = ("validate", "-i", "hosts.yml", "--level", "quick", "--max-data-loss", "2m")
 # Release 1.6.0 enables the standard client, which cannot work with upstream's single replicas.
 FULL = ("drill", "full", "-i", "hosts.yml", "--rounds", "1", "-e", "raft_standard_client=false")
+# Release 1.6.0 asks for no consent, and only warns about these defects.
+FULL_NOW = ("--allow", "break-quorum", "-e", "accepted_defects=stale-cache,exit-during-start")
 _TIMES = "times.json"
 _RAFTFLEET = (
     sys.executable,
@@ -132,7 +134,8 @@ def full(_: str, environment: Mapping[str, str], kept: Path) -> Measurement:
         machine.install(Path(tree))
         init = machine.run(f"env {raftfleet} init localhost")
         assert init.code == 0, init.text
-        seconds, output = timed(lambda: machine.run(f"env {raftfleet} {shlex.join(FULL)}"))
+        words = shlex.join(FULL + FULL_NOW * (Path(tree) == REPOSITORY))
+        seconds, output = timed(lambda: machine.run(f"env {raftfleet} {words}"))
         (kept / "output.txt").write_text(output.text)
         cpu = cpu_seconds(machine.path(HOME), with_children=False)
     return Measurement(seconds, cpu, output.code, drills_in(kept))
