@@ -9,7 +9,7 @@ import pytest
 from tests.e2e.by_hand.hosts import empty_hosts
 from tests.products import DIRECTORY
 from tests.products.cluster import ProductCluster, cluster_class
-from tests.products.plugin import is_hardened, shares_cluster
+from tests.products.plugin import is_hardened, is_live, shares_cluster
 
 _FAILED = pytest.StashKey[bool]()
 
@@ -22,7 +22,6 @@ class _Shared(ExitStack):
     def remove(self) -> None:
         self.cluster = None
         self.close()
-        gc.collect()  # otherwise the warnings about its clients' sockets would fail a later test
 
 
 _shared = _Shared()
@@ -84,4 +83,7 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None):
             and is_hardened(nextitem) == is_hardened(item)
         )
         if not (is_sound and is_needed and _shared.cluster):
+            had_clients = _shared.cluster or (_FAILED in item.stash and is_live(item))
             _shared.remove()
+            if had_clients:  # the warnings about their sockets would fail a later test
+                gc.collect()
