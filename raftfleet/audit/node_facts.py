@@ -274,6 +274,7 @@ class NodeFacts:
             raise UnknownFactError("the node reports no status")
         self.status = main
         state = msgspec.to_builtins(msgspec.structs.asdict(main))
+        del state["never_seen"]  # only the waits of drills need it
         if main.delay is None:
             del state["delay"]
         return {"state": state, "leader": main.role is Role.LEADER}
