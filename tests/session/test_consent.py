@@ -141,7 +141,9 @@ def test_a_users_drill_follows_the_same_rule(
 
 
 def test_the_refusal_has_the_command_to_repeat(project: FleetProject) -> None:
-    ran = project.run("drill", "crash", "c-shutdown", "-e", "etcd_password=hunter2 write_rate=5").check(2)
+    ran = project.run(
+        "drill", "crash", "c-shutdown", "-e", "etcd_password=hunter2 write_rate=5"
+    ).check(2)
     text = ran.out + ran.err
     assert "on the cluster n without consent" in " ".join(text.split())
     (command,) = (line.strip() for line in text.splitlines() if "--allow" in line)
