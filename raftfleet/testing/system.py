@@ -35,7 +35,7 @@ type OnWrite = Callable[[str, str, str, str], WriteOutcome | None]
 __all__ = ["FakeSystem", "toy_node", "toy_status"]
 
 PROGRAM = Path(__file__).with_name("toy_node.py")
-_LINE = re.compile(r"^(\S+Z) ([A-Z]+) (\S+): (.*)$", re.MULTILINE)
+_LINE = re.compile(r"^(\d{4}-\S+Z) ([A-Z]+) (\S+): (.*)$", re.MULTILINE)
 
 
 def toy_node(name: str, number: int, home: Path | PurePosixPath, port: int, **more: object) -> Node:
