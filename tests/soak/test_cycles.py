@@ -5,6 +5,7 @@ import os
 from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack
+from itertools import pairwise
 from multiprocessing import get_context
 from types import SimpleNamespace
 lazy from pathlib import Path
@@ -28,7 +29,7 @@ from tests.commands.serve.test_daemon import Scene
 from tests.soak.usage import Usage, early_and_late, grown
 lazy from raftfleet.cluster import Cluster
 
-FEW, MANY = 5, 20
+FEW, STEP, MANY = 5, 10, 40
 
 
 def held(cycle: Callable[[], object], times: int) -> tuple[int, int, int]:
@@ -43,13 +44,13 @@ def held(cycle: Callable[[], object], times: int) -> tuple[int, int, int]:
 def assert_flat(cycle: Callable[[], object]) -> None:
     """Assert that no resource count grows by one or more per cycle.
 
-    Only growth in both halves counts, which excludes one-time allocations such as lazy imports.
+    Only growth in every step counts. Lazy imports and a pool's further threads allocate in some steps.
     """
-    counts = [held(cycle, times) for times in (FEW, MANY // 2, MANY // 2)]
+    counts = [held(cycle, times) for times in (FEW, *[STEP] * (MANY // STEP))]
     names = ("handles", "threads", "objects")
-    growth = {n: min(b - a, c - b) for n, a, b, c in zip(names, *counts, strict=True)}
-    more = {name: count for name, count in growth.items() if count >= MANY // 2}
-    assert not more, f"more after each {MANY // 2} cycles: {more}"
+    growth = {n: min(b - a for a, b in pairwise(c)) for n, *c in zip(names, *counts, strict=True)}
+    more = {name: count for name, count in growth.items() if count >= STEP}
+    assert not more, f"more after each {STEP} cycles: {more}"
 
 
 def in_own_process(measure: Callable[..., None], *args: object) -> None:
