@@ -67,7 +67,7 @@ class PlaybookRunner:
         """Report an error if a step requires the inventory's build, and the hosts have another."""
         if step.build is BuildUse.REQUIRES:
             try:
-                self._run.control().acquire_lock()  # nobody can deploy after the comparison
+                self._run.control().acquire_lock()  # so that no other run deploys meanwhile
                 require_build(self._run.fleet, self._run.control())
             except RaftfleetError as error:
                 self.codes.append(self._report(error))
