@@ -73,8 +73,8 @@ class DrillClients(Participant):
 
     @property
     def has_own_timers(self) -> bool:
-        """Whether an application uses the cluster, even if it rarely writes."""
-        return self._has_clients or self._application.has_written
+        """Whether an application uses the cluster, or could, because its connections are not visible."""
+        return self._has_clients or self._application.has_written or bool(self._found.unknown)
 
     @property
     def _has_clients(self) -> bool:
@@ -82,8 +82,7 @@ class DrillClients(Participant):
 
     def prepare(self, traffic: Traffic) -> None:
         """Spare the drill the time in which an application would show its own deletions."""
-        is_known = self._application.is_counted and not self._found.unknown
-        traffic.is_unused = is_known and not self.has_own_timers
+        traffic.is_unused = self._application.is_counted and not self.has_own_timers
 
     def _live(self) -> tuple[str, ...]:
         return self._recorder.cluster_state.live()

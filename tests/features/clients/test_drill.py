@@ -19,6 +19,7 @@ from raftfleet.features.clients import census as census_module
 from raftfleet.features.clients import run as run_module
 from raftfleet.features.clients.application import Application
 from raftfleet.features.clients.census import Census
+from raftfleet.features.clients.events import ClientsFound
 from raftfleet.features.clients.participant import DrillClients
 from raftfleet.features.clients.result import CHECK, ApplicationClients
 from raftfleet.features.clients.settings import Settings
@@ -482,6 +483,8 @@ def test_only_an_application_delays_the_fault_and_keeps_the_period(
     assert severities(world.crash(lambda: world.participant.prepare(traffic))) == []
     assert (traffic.is_unused, world.waited == 0) == (is_unused, is_unused)
     assert world.participant.has_own_timers is not is_unused
+    world.participant._found = ClientsFound(unknown={"n1": "its connections cannot be listed"})
+    assert world.participant.has_own_timers
 
 
 def test_a_pause_that_began_before_the_fault_is_no_outage(monkeypatch) -> None:
