@@ -15,8 +15,9 @@ import pytest
 from raftfleet.cluster.hosts.host_clocks import HostClocks
 from raftfleet.cluster.hosts.host_shell import HostShell, host_script
 from raftfleet.cluster.node_logs import logs as logs_module
+from raftfleet.cluster.node_logs.log_copies import LogCopies, relative_path
 from raftfleet.cluster.node_logs.log_listing import parse_unreadable_log
-from raftfleet.cluster.node_logs.logs import NodeLogs, _below, earlier_errors_of
+from raftfleet.cluster.node_logs.logs import NodeLogs, earlier_errors_of
 from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.domain.values import Interval
 from raftfleet.errors import UnreachableError
@@ -440,7 +441,7 @@ def test_a_full_controller_disk_is_given_as_the_reason_for_a_missing_log(
         raise OSError(28, "No space left on device")
 
     logged.write("one")
-    monkeypatch.setattr(NodeLogs, "_keep", full)
+    monkeypatch.setattr(LogCopies, "append", full)
     logged.logs.collect()
     reason = "the controller could not store it: No space left on device"
     assert f"{logged.log}: {reason}" in logged.missing()
@@ -468,7 +469,7 @@ def test_a_link_in_the_run_directory_is_not_followed(logged: Logged) -> None:
     ],
 )
 def test_log_names_stay_inside_the_directory_or_are_refused(path: str, kept: str | None) -> None:
-    found = _below(path)
+    found = relative_path(path)
     assert (None if found is None else str(found)) == kept
 
 

@@ -5,7 +5,6 @@ cannot be read, or exceeds the limits on size and time, the journal records that
 Users' data is masked as soon as it is downloaded, so log rules and stored copies see the same lines.
 """
 
-import os
 import re
 import threading
 import time
@@ -19,7 +18,6 @@ from msgspec.structs import replace
 
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.process.node_process import CONSOLE
-from raftfleet.cluster.supervisors.external import ExternalSupervisor, OutputLine
 from raftfleet.domain.log_rules import LogVerdict
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.journal import Recorder
@@ -29,19 +27,19 @@ from raftfleet.systems.log_values import mask_values
 from raftfleet.systems.protocol import OUTPUT, System
 from raftfleet.util.addresses import controller_addresses, is_ip_address, is_loopback
 from raftfleet.util.clock import Deadline, SystemClock
-from raftfleet.util.redaction import mask_concealed
 from raftfleet.util.sizes import format_size
 from raftfleet.util.threads import alongside
 lazy from raftfleet.cluster.hosts.host_clocks import HostClocks
 lazy from raftfleet.cluster.hosts.host_shell import HostShell
+lazy from raftfleet.cluster.supervisors.external import ExternalSupervisor, OutputLine
 lazy from raftfleet.domain.values import Interval, NodeIdentity
 lazy from raftfleet.transport.protocol import Stream
 
+from .log_copies import LogCopies, relative_path
 from .log_download import (
     Excerpt,
     download_file,
     download_output,
-    download_printed,
     parse_within,
     shares,
     time_limit,
@@ -49,6 +47,7 @@ from .log_download import (
 from .log_listing import Listing, LogFile
 from .log_parser import LogParser
 from .log_settings import max_log_size
+from .output_file import OutputFile
 
 __all__ = ["NodeLogs", "earlier_errors_of"]
 
@@ -85,8 +84,9 @@ class NodeLogs:
         self._parser = LogParser(shell, system, recorder, clocks, nodes)
         # `recent` runs in another thread, and a parser has the time zone of its current file.
         self._recent_parser = LogParser(shell, system, recorder, clocks, nodes)
+        self._copies = LogCopies(self.node.name, system, recorder)
+        self._output = OutputFile(shell, system, recorder, self._parser)
         self._lines: list[Line] = []
-        self._printed: LogFile | None = None
         self._before: dict[int, LogFile] = {}
         self._read: dict[int, LogFile] = {}
         self._matched: set[str] = set()
@@ -102,25 +102,13 @@ class NodeLogs:
 
     @property
     def _patterns(self) -> tuple[str, ...]:
-        files = (self._output_file if path == OUTPUT else path for path in self._configured_files)
+        files = (self._output.path if path == OUTPUT else path for path in self._configured_files)
         return tuple(filter(None, files))
-
-    @property
-    def _output_file(self) -> str:
-        """The file that receives the node's stderr, or ""."""
-        if self._external:
-            return self._external.output_file
-        return CONSOLE if self._system.deploy else ""
-
-    @property
-    def _external(self) -> ExternalSupervisor | None:
-        supervisor = self._shell.supervisor
-        return supervisor if isinstance(supervisor, ExternalSupervisor) else None
 
     @property
     def _output_supervisor(self) -> ExternalSupervisor | None:
         """The unit, container or pod whose captured stdout is the node's log, if there is one."""
-        external = self._external
+        external = self._output.supervisor
         return (
             external
             if external and OUTPUT in self._configured_files and not external.output_file
@@ -147,7 +135,7 @@ class NodeLogs:
                     self._since = self._remembered if "readable" in reply else ""
             listing = listed.result()
             self._before = {file.inode: file for file in listing.files}
-            self._read, self._printed = dict(self._before), listing.output
+            self._read, self._output.read = dict(self._before), listing.output
             self._scanned = {file.inode: file.size for file in listing.files}
             self._matched = {*self._patterns} - {*listing.unmatched}
         except RaftfleetError as error:
@@ -223,7 +211,7 @@ class NodeLogs:
                 text = download_file(self._shell, path, start, file.size, _LARGE, deadline).text
                 complete, newline, partial = text.rpartition(b"\n")
                 scanned[file.inode] = file.size - len(partial)
-                lines += self._parser.parse_file_lines([self._masked(complete), newline])
+                lines += self._parser.parse_file_lines([self._copies.masked(complete), newline])
         counts = self._parser.tally(lines)
         return [counted for counted in counts if counted.rule in problems]
 
@@ -271,11 +259,9 @@ class NodeLogs:
         self, path: PurePosixPath, start: int, end: int, limit: int, deadline: Deadline
     ) -> Excerpt:
         excerpt = download_file(self._shell, path, start, end, limit, deadline)
-        return excerpt._replace(head=self._masked(excerpt.head), tail=self._masked(excerpt.tail))
-
-    def _masked(self, content: bytes) -> bytes:
-        text = mask_values(self._system.name, content.decode(errors="surrogateescape"))
-        return text.encode(errors="surrogateescape")
+        return excerpt._replace(
+            head=self._copies.masked(excerpt.head), tail=self._copies.masked(excerpt.tail)
+        )
 
     def _masked_output(self, printed: bytes) -> list[OutputLine]:
         """Parse a supervisor's output, and mask it as a whole, because a statement can span lines."""
@@ -290,7 +276,7 @@ class NodeLogs:
     def _list(self) -> Listing:
         home = str(self._shell.node.home)
         reply = self._shell.ask(
-            "logs.sh", *self._patterns, timeout=_TIMEOUT, home=home, output=self._output_file
+            "logs.sh", *self._patterns, timeout=_TIMEOUT, home=home, output=self._output.path
         )
         listing = Listing.of(reply)
         self._parser.set_host_zone(listing.zone)
@@ -353,7 +339,7 @@ class NodeLogs:
             if self._output_supervisor:
                 self._fetch_output(self._output_supervisor, deadline)
             elif OUTPUT not in self._configured_files:
-                self._fetch_printed(listing, deadline)
+                self._lines += self._output.new_errors(listing, deadline)
             counts = list(self._parser.tally(self._lines))
             has_errors = any(counted.examples and not counted.rule for counted in counts)
             earlier = (earlier_errors or self.earlier_errors)() if has_errors else ()
@@ -382,7 +368,7 @@ class NodeLogs:
         Start scripts often redirect the output with `>`. The next `collect` analyses the saved
         lines, and reports any failure to read the log.
         """
-        if self._scanned is None or not (self._external and self._output_file):
+        if self._scanned is None or not (self._output.supervisor and self._output.path):
             yield
             return
         saved: set[int] = set()
@@ -393,15 +379,15 @@ class NodeLogs:
                 self._fetch_all(list(self._due(listing)), self._deadline())
                 saved = {file.inode for file in listing.files if self._read.get(file.inode) == file}
             elif listing.output:
-                self._fetch_printed(listing, self._deadline())
+                self._lines += self._output.new_errors(listing, self._deadline())
         yield
         with suppress(RaftfleetError):
             listing = self._list()
             for file in listing.files:
                 if file.inode in saved and not file.continues(self._read[file.inode]):
                     self._read[file.inode] = replace(file, size=0)
-            if listing.output and not listing.output.continues(self._printed):
-                self._printed = None
+            if listing.output and not listing.output.continues(self._output.read):
+                self._output.read = None
 
     def _fetch_all(self, due: Sequence[tuple[LogFile, int]], deadline: Deadline) -> None:
         sizes = {file.inode: file.size - start for file, start in due}
@@ -463,7 +449,7 @@ class NodeLogs:
 
     def _fetch(self, file: LogFile, start: int, limit: int, deadline: Deadline) -> None:
         source = self._shell.node.home / file.path
-        kept = _below(file.path)
+        kept = relative_path(file.path)
         if kept is None:
             self._missing(
                 file.path,
@@ -472,7 +458,7 @@ class NodeLogs:
             return
         try:
             excerpt = self._download(source, start, file.size, limit, deadline)
-            copy = self._keep(kept, excerpt.text)
+            copy = self._copies.append(kept, excerpt.text)
         except RaftfleetError as error:
             self._missing(file.path, error.message)
             return
@@ -511,50 +497,6 @@ class NodeLogs:
         self._parser.record_markers(excerpt.head, start)
         self._parser.record_markers(excerpt.tail, file.size - len(excerpt.tail))
 
-    def _fetch_printed(self, listing: Listing, deadline: Deadline) -> None:
-        """Collect the errors that bypass the node's log and go to its output file, such as a panic."""
-        file, before, external = listing.output, self._printed, self._external
-        if listing.output_is_log:
-            return
-        if file is None:
-            if external and self._output_file:
-                self._unread_output("it is not a readable file")
-            elif external and not external.keeps_output and self._parser.expects_printed_errors:
-                self._unread_output("it goes to a terminal, a pipe or /dev/null")
-            return
-        start = before.size if before and file.continues(before) else 0
-        if before and before.size and not start:
-            self._unread_output("the file was emptied or replaced during the drill")
-        path, limit = self.node.home / file.path, self._max_size
-        try:
-            text = download_printed(self._shell, path, start, file.size, limit, deadline)
-            if len(text) == limit:
-                self._unread_output(f"the file grew by more than {format_size(limit)}")
-            errors = self._parser.console_errors(text := self._masked(text))
-            if external:  # without the log records around them, users' data cannot be recognised
-                text = "".join(f"{line.message}\n" for line in errors).encode()
-            copy = self._keep(kept, text) if text and (kept := _below(file.path)) else ""
-        except (RaftfleetError, OSError) as error:
-            self._unread_output(getattr(error, "message", str(error)))
-            return
-        self._lines += errors
-        self._printed = file
-        if copy or not external:
-            self._recorder.record(
-                ev.LogCollected(
-                    node=self._node,
-                    path=str(path),
-                    start=start,
-                    end=file.size,
-                    lines=len(errors),
-                    kept=copy,
-                )
-            )
-
-    def _unread_output(self, reason: str) -> None:
-        path = str(self.node.home / self._output_file) if self._output_file else "stderr"
-        self._recorder.record(ev.LogMissing(node=self._node, path=path, reason=reason, output=True))
-
     def _has_first_output(self) -> bool:
         """Return whether a node that had never run before the drill has readable output now."""
         if self._remembered and "readable" in self._shell.ask(
@@ -573,7 +515,7 @@ class NodeLogs:
             printed = download_output(self._shell, self._since, self._max_size, deadline)
             head, tail = map(self._masked_output, (printed.head, printed.tail))
             excerpt = Excerpt(_text_of(head), printed.skipped, _text_of(tail))
-            copy = self._keep(PurePosixPath("output.log"), excerpt.text)
+            copy = self._copies.append(PurePosixPath("output.log"), excerpt.text)
         except RaftfleetError as error:
             self._missing(path, error.message, is_file=False)
             return
@@ -593,25 +535,6 @@ class NodeLogs:
             node=self._node, path=path, start=0, end=size, lines=len(lines), kept=copy
         )
         self._recorder.record(collected)
-
-    def _keep(self, kept: PurePosixPath, content: bytes) -> str:
-        """Append log content, with secrets masked, to the log's copy in the run directory.
-
-        Returns the copy's relative path, or "" if this run stores no files.
-        """
-        folder = self._recorder.folder
-        if folder is None:
-            return ""
-        path = PurePosixPath("logs", self._node) / kept
-        target = folder / path
-        # With `parents=True`, only the last directory would get the mode.
-        for parent in reversed(path.parents[:-1]):
-            (folder / parent).mkdir(mode=0o700, exist_ok=True)
-        flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_NOFOLLOW | os.O_CLOEXEC
-        with os.fdopen(os.open(target, flags, 0o600), "ab") as out:
-            text = self._system.redact(content).decode(errors="surrogateescape")
-            out.write(mask_concealed(text).encode(errors="surrogateescape"))
-        return str(path)
 
 
 def earlier_errors_of(logs: Mapping[str, NodeLogs]) -> Callable[[], set[str]]:
@@ -644,14 +567,3 @@ def _unreadable(supervisor: ExternalSupervisor) -> TaskError:
         f"the output of {supervisor} cannot be read, so the node's log is not available",
         hint=supervisor.no_output,
     )
-
-
-def _below(path: str) -> PurePosixPath | None:
-    """Convert a path on a host to a relative path for its copy in the run directory.
-
-    Returns None if the path is empty, or contains `..` or unprintable characters.
-    """
-    parts = PurePosixPath(path.lstrip("/")).parts
-    if not parts or ".." in parts or any(not part.isprintable() for part in parts):
-        return None
-    return PurePosixPath(*parts)
