@@ -9,11 +9,11 @@ from typing import Final
 from raftfleet.project.cluster_variables import cluster_variable
 from raftfleet.project.proxy_hosts import PROXY_HOSTS
 from raftfleet.session.feature_run import FeatureRun, RunContext
+from raftfleet.workload.participants import Participant
 lazy from raftfleet.cluster import Control
 lazy from raftfleet.drills.declaration import Declaration
 lazy from raftfleet.drills.plan.dry_run import DryRun
 lazy from raftfleet.playbook import Playbook
-lazy from raftfleet.workload.participants import Participant
 
 from .events import ClientsFollowed, ClientsFound
 lazy from .application import Application
@@ -26,6 +26,13 @@ __all__ = ["ClientsRun"]
 
 _GLANCE: Final = 0.6
 """The seconds for which a plan or an audit looks for clients with short connections."""
+
+
+class _UnobservedClients(Participant):
+    @property
+    def has_own_timers(self) -> bool:
+        """True, because an application may use the cluster."""
+        return True
 
 
 class ClientsRun(FeatureRun):
@@ -96,11 +103,11 @@ class ClientsRun(FeatureRun):
             )
         return lines
 
-    def join(self, control: Control, drill: Declaration) -> Participant | None:
+    def join(self, control: Control, drill: Declaration) -> Participant:
         """Return the participant that follows the clients."""
         if self._census is None:
             self.run.recorder.record(ClientsFound(disabled=True))
-            return None
+            return _UnobservedClients()
         self._start_counting(control)
         stop = self.run.signals.stop
         application = Application(self._counter, control, stop)

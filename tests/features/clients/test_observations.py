@@ -38,3 +38,7 @@ def test_the_host_of_a_client_can_have_a_proxy_that_was_not_examined(
     clients = run.ClientsRun(context)
     with clients.watching(MagicMock()):
         assert [*clients.observations()] == labels
+
+
+def test_an_application_that_is_not_observed_keeps_the_whole_observation_period() -> None:
+    assert run.ClientsRun(MagicMock()).join(MagicMock(), MagicMock()).has_own_timers
