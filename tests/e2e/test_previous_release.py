@@ -18,7 +18,7 @@ lazy from .conftest import Fleet
 
 pytestmark = [pytest.mark.hosts, pytest.mark.release_check]
 
-PREVIOUS_VERSION, PREVIOUS_COMMIT = "1.5.0", "197f308a"
+PREVIOUS_VERSION, PREVIOUS_COMMIT = "1.6.0", "20672c361"
 EXPORT = "--textfile-dir metrics"
 ANSIBLE_CFG = "[defaults]\ninventory = hosts\n[ssh_connection]\nssh_common_args = -F ../ssh_config"
 
@@ -55,7 +55,7 @@ def test_runs_history_metrics_and_inventories_continue(
     old = run(with_options(DRILL, EXPORT)).run
     stored = json.loads((old / "summary.json").read_text())
     in_project("raftfleet init")
-    assert (project / "raftfleet.yml").exists()
+    supplement = (project / ".raftfleet.yml").read_text()
 
     execute("pipx uninstall raftfleet", tmp_path, **pipx_directories(tmp_path))
     install(INSTALL.removesuffix("'.[clients]'"), source_of(origin, tmp_path), tmp_path)
@@ -77,6 +77,6 @@ def test_runs_history_metrics_and_inventories_continue(
     assert f"{new.name}/report.html" in page
 
     in_project("raftfleet status")
+    assert (project / ".raftfleet.yml").read_text() == supplement
     in_project("raftfleet init")
-    assert [file.name for file in project.glob("*raftfleet.yml")] == [".raftfleet.yml"]
     assert "blocker" not in in_project("raftfleet drill crash --plan").text
