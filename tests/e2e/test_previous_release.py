@@ -45,7 +45,8 @@ def test_runs_history_metrics_and_inventories_continue(
     (plain / "ansible.cfg").write_text(ANSIBLE_CFG.replace("inventory = hosts\n", ""))
     (project / "ansible.cfg").write_text(ANSIBLE_CFG)
     (project / "hosts").write_text("[etcd]\nn[1:3]\n")
-    binaries = install("pipx install", f"{GIT_URL}@{PREVIOUS_COMMIT}", tmp_path)
+    pipx_install = INSTALL.removesuffix("'.[clients]'")
+    binaries = install(pipx_install, f"{GIT_URL}@{PREVIOUS_COMMIT}", tmp_path)
     path = f"{binaries}:{os.environ['PATH']}"
     run = partial(execute, folder=plain, PATH=path)
     in_project = partial(execute, folder=project, PATH=path)
@@ -58,7 +59,7 @@ def test_runs_history_metrics_and_inventories_continue(
     supplement = (project / ".raftfleet.yml").read_text()
 
     execute("pipx uninstall raftfleet", tmp_path, **pipx_directories(tmp_path))
-    install(INSTALL.removesuffix("'.[clients]'"), source_of(origin, tmp_path), tmp_path)
+    install(pipx_install, source_of(origin, tmp_path), tmp_path)
 
     assert raftfleet.__version__ in run("raftfleet --version").text
     report = json.loads(run(f"raftfleet report --json {old}").text)
