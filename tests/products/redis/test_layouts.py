@@ -297,7 +297,8 @@ class TestSentinelsElsewhere:
     def test_init_finds_the_sentinels(self, pair: Fleet) -> None:
         hosts = yaml.safe_load(pair.inventory.read_text())["all"]
         groups = hosts["children"]
-        bare = {"all": {"vars": hosts["vars"], "hosts": groups["raft"]["hosts"]}}
+        logins = {key: value for key, value in groups["raft"]["vars"].items() if "password" in key}
+        bare = {"all": {"vars": hosts["vars"] | logins, "hosts": groups["raft"]["hosts"]}}
         output = pair.run(
             "init", "-i", pair.write("bare.yml", yaml.safe_dump(bare)), "-o", "found.yml"
         )
