@@ -126,7 +126,8 @@ def _holdings(drill: DrillFacts, address: str) -> Iterator[Holding]:
             continue
         later = (r for r in readings[index:] if r.host == reading.host)
         ends = (Interval(r.since, r.t) for r in later if address not in (r.addresses or ()))
-        holders = _working_holders(drill, address, reading.t + _HANDOVER)
+        holders = {*_working_holders(drill, address, reading.t)}
+        holders &= {*_working_holders(drill, address, reading.t + _HANDOVER)}
         before = _readings(drill, reading.since - _HANDOVER)
         yield Holding(
             address,

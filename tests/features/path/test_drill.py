@@ -154,6 +154,14 @@ def test_a_silent_host_that_keeps_its_copy_of_the_address_is_not_blamed() -> Non
     assert "also" not in row(journal, "address")
 
 
+@pytest.mark.parametrize("fault", ["blackhole", "partition"])
+def test_only_a_working_host_shares_the_address_if_the_fault_ends_soon(fault: str) -> None:
+    drill = Drill().fault(fault).let(2).has("n2", True).let(1)
+    drill.story.undo(fault, "n1")
+    journal = drill.let(3).has("n2", False).let(5).story.end().journal()
+    assert ("then also on n2" in row(journal, "address")) == (fault == "partition")
+
+
 def test_an_address_can_be_on_a_host_that_was_not_read() -> None:
     assert findings(Drill().fault("partition").has("n1", False).has("n3", None).end()) == []
 
