@@ -65,7 +65,8 @@ def test_an_observer_beside_a_voter_with_peers_on_ipv6(cluster: Cluster) -> None
     cluster.init()
     status = cluster.fleet.run("status", "-i", cluster.fleet.inventory)
     assert status.code == 0, status.text
-    assert re.search(r"\nsecond +alive +zookeeper +learner ", status.text)
+    # The voter's unit has the name of the inventory group, so both are named after their ports.
+    assert re.search(r"\nzookeeper-12000 +alive +zookeeper +learner ", status.text)
     for drill, victim in {
         "crash": "leader",
         "isolate-leader": "leader",
