@@ -3,6 +3,7 @@
 from tests.products.broken_restart import BREAKAGES
 from tests.products.rebuilding import COMMAND, ELSEWHERE, PATHS, Operator, step
 from tests.products.vault.cluster import CONFIG, SECRET, Cluster
+from tests.products.waiting import eventually
 
 
 class JoiningCluster(Cluster):
@@ -27,11 +28,17 @@ class Rebuild(Operator[Cluster]):
 
     def stored(self) -> set[str]:
         """A standby forwards reads, so the node has to become the active one."""
-        for _ in range(20):
-            if (active := self.cluster.leader()) == self.host:
-                return {*self.cluster.api("ledger?list=true", host=active)["data"]["keys"]}
-            self.cluster.api("sys/step-down", {}, active)
-        raise AssertionError("the rebuilt node did not become active")
+        cluster = self.cluster
+        if (active := cluster.leader()) != self.host:
+            # Leadership goes to the standby with the longest log, and a tie to the older member.
+            (rival,) = {*cluster.hosts} - {self.host, active}
+            cluster.hosts.on(rival, f"systemctl kill -s STOP {self.unit}")
+            cluster.await_write(active)
+            cluster.api("sys/step-down", {}, active)
+            eventually(lambda: cluster.request("sys/leader", host=self.host).get("is_self"), 60)
+            cluster.hosts.on(rival, f"systemctl kill -s CONT {self.unit}")
+        assert cluster.leader() == self.host
+        return {*cluster.api("ledger?list=true", host=self.host)["data"]["keys"]}
 
     @step(f"run {COMMAND} on the active node")
     def run_on_active_node(self, command: str) -> None:
