@@ -22,6 +22,6 @@ from raftfleet.api.observation import observe
 from raftfleet.api.one_drill import drill
 
 __all__ = ["__version__", "drill", "fabric_connection", "observe"]
-__version__ = "2.0.0"
+__version__ = "1.6.0"
 
 logging.getLogger(__name__).addHandler(logging.NullHandler())
