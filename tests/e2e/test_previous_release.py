@@ -80,4 +80,5 @@ def test_runs_history_metrics_and_inventories_continue(
     in_project("raftfleet status")
     assert (project / ".raftfleet.yml").read_text() == supplement
     in_project("raftfleet init")
+    assert [file.name for file in project.glob("*raftfleet.yml")] == [".raftfleet.yml"]
     assert "blocker" not in in_project("raftfleet drill crash --plan").text
